@@ -9,6 +9,7 @@
 //	                    branch
 //
 // Link N is ethN at both ends, with 10.0.N.0/24 and fd00:N::/64. Gossip has its own network.
+// In a design with a third site, link 4 ends at router-c instead, and link 8 joins that router to wan.
 package wan
 
 import (
@@ -41,6 +42,7 @@ type design struct {
 	NoReflection bool          // the routers advertise nothing to the hosts
 	OneAS        bool          // the routers speak iBGP, and wan reflects their routes
 	EqualCosts   bool          // of all OSPF links
+	ThirdSite    bool          // b2 is alone in site c
 
 	Order                        string // takeover order; a1, a2, b1, b2 by default
 	ClusterOption, ServiceOption string // a line of YAML each
@@ -56,12 +58,17 @@ func hosts() []string { return []string{"a1", "a2", "b1", "b2"} }
 
 func routers() []string { return []string{"router-a", "router-b", "wan"} }
 
+const thirdRouter = "router-c"
+
 func (d *design) UsesOSPF() bool { return d.Routing != ebgp }
 
 func (d *design) Devices() []device {
 	var devices []device
 	for _, name := range slices.Concat(hosts(), routers(), []string{"branch"}) {
 		devices = append(devices, device{d, name})
+	}
+	if d.ThirdSite {
+		devices = append(devices, device{d, thirdRouter})
 	}
 	return devices
 }
@@ -75,14 +82,17 @@ type device struct {
 
 func (d device) IsHost() bool { return slices.Contains(hosts(), d.Name) }
 
-func (d device) IsRouter() bool { return slices.Contains(routers(), d.Name) }
+func (d device) IsRouter() bool { return slices.Contains(routers(), d.Name) || d.Name == thirdRouter }
+
+// Site returns the site of a host, which is that of its router.
+func (d device) Site() string { return strings.TrimPrefix(d.Ports()[0].Peer.Name, "router-") }
 
 // ASN is 65000 for all hosts. Each router has one of its own, unless the design says otherwise.
 func (d device) ASN() int {
 	if d.OneAS && d.IsRouter() {
 		return 65001
 	}
-	return 65001 + slices.Index(routers(), d.Name)
+	return 65001 + slices.Index(append(routers(), thirdRouter), d.Name)
 }
 
 func (d device) RouterID() string { return d.Ports()[0].Local(4) }
@@ -104,6 +114,10 @@ func (d device) Ports() []port {
 	links := [][]string{
 		{"a1", "router-a"}, {"a2", "router-a"}, {"b1", "router-b"}, {"b2", "router-b"},
 		{"router-a", "wan"}, {"router-b", "wan"}, {"branch", "wan"},
+	}
+	if d.ThirdSite {
+		links[3] = []string{"b2", thirdRouter}
+		links = append(links, []string{thirdRouter, "wan"})
 	}
 	var ports []port
 	for i, ends := range links {
