@@ -84,6 +84,34 @@ func TestClientsAreResetInsteadOfHanging(t *testing.T) {
 	n.waitForPeers()
 }
 
+func TestSkippedNodeLosesOnlyItsConnectionsAtThatPort(t *testing.T) {
+	t.Parallel()
+	n := newNetwork(t, underlay4).startForwarding()
+	atA := n.connect(1)
+	idleAtA := n.connect(1)
+	n.route("c")
+	atC := n.connect(1)
+	n.route("b")
+	skip := func(ports map[uint16][]string) {
+		desired := Desired{Peers: n.desired.Peers}
+		for _, vip := range n.desired.VIPs {
+			vip.Skip = ports
+			desired.VIPs = append(desired.VIPs, vip)
+		}
+		n.set("b", desired)
+	}
+
+	skip(map[uint16][]string{0: {"a"}, 80: nil, 443: {"a", "c"}})
+	n.wantAlive(atA, 1)
+	skip(map[uint16][]string{80: {"a"}})
+	n.wantAlive(atC, 1)
+	n.wantReset(atA)
+	skip(map[uint16][]string{80: {"a", "c"}})
+	n.wantReset(atC)
+	skip(nil)
+	n.wantAlive(idleAtA, 1)
+}
+
 func TestRestartsStallsAndRuleChangesLoseNothing(t *testing.T) {
 	t.Parallel()
 	n := newNetwork(t, underlay4)
@@ -91,7 +119,7 @@ func TestRestartsStallsAndRuleChangesLoseNothing(t *testing.T) {
 	n.startForwarding().route("b")
 	many := Desired{Peers: n.desired.Peers, VIPs: slices.Clone(n.desired.VIPs)}
 	for address := netip.MustParseAddr("10.255.1.8"); len(many.VIPs) < 5000; address = address.Next() {
-		many.VIPs = append(many.VIPs, VIP{netip.PrefixFrom(address, 32), hosts[len(many.VIPs)%3:]})
+		many.VIPs = append(many.VIPs, VIP{Prefix: netip.PrefixFrom(address, 32), Chain: hosts[len(many.VIPs)%3:]})
 	}
 	countMaps := func() int { return strings.Count(n.shell("b", "nft -t list maps"), "map ") }
 	n.keepBusy(conns, func() {

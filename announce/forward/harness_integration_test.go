@@ -127,7 +127,7 @@ func newNetwork(t testing.TB, underlay string) *network {
 		n.serve(host)
 	}
 	for _, prefix := range prefixes {
-		n.desired.VIPs = append(n.desired.VIPs, VIP{netip.MustParsePrefix(prefix), hosts})
+		n.desired.VIPs = append(n.desired.VIPs, VIP{Prefix: netip.MustParsePrefix(prefix), Chain: hosts})
 	}
 	n.route("a")
 	return n

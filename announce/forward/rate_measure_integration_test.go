@@ -19,7 +19,7 @@ func TestLocalRequestRate(t *testing.T) {
 	const rounds = 1001
 	n := newNetwork(t, underlay4)
 	for address := netip.MustParseAddr("10.254.0.1"); len(n.desired.VIPs) < 1000; address = address.Next() {
-		n.desired.VIPs = append(n.desired.VIPs, VIP{netip.PrefixFrom(address, 32), hosts})
+		n.desired.VIPs = append(n.desired.VIPs, VIP{Prefix: netip.PrefixFrom(address, 32), Chain: hosts})
 	}
 	with := n.startForwarding()
 	without := newNetwork(t, underlay4)
