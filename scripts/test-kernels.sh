@@ -15,7 +15,12 @@ work=$(mktemp -d -p /var/tmp)
 trap 'rm -rf "$work"' EXIT
 package=internal/test/e2e/hosts
 "${GO:-go}" test -c -tags integration,kernels -vet=off -o "$work/hosts.test" "./$package"
-mapfile -t cases < <(grep -oP '^func TestKernel\K\w+' "$package/kernels_test.go" | grep -E "${CASES:-.}")
+mapfile -t cases < <(grep -hoP '^func TestKernel\K\w+' "$package"/kernels*_test.go | grep -E "${CASES:-.}")
+# The client watch depends on how the kernel delivers datagrams, so one of its own tests runs too.
+if [[ OneWayPort =~ ${CASES:-.} ]]; then
+	"${GO:-go}" test -c -tags integration -vet=off -o "$work/clientwatch.test" ./internal/clientwatch
+	cases+=(OneWayPort)
+fi
 
 # The arm64 guest gets the binary of the package, and BIRD as its router.
 run_arm64() {
@@ -27,6 +32,10 @@ run_arm64() {
 }
 
 run_case() {
+	if [ "$2" = OneWayPort ]; then
+		scripts/vm.sh "$cache/linux-$1" / "$work/clientwatch.test" -test.v -test.run "^Test$2\$"
+		return
+	fi
 	(cd "$package" && RHID_POLL=500ms ../../../../scripts/vm.sh "$cache/linux-$1" / "$work/hosts.test" -test.v -test.run "^TestKernel$2\$")
 }
 
@@ -52,8 +61,9 @@ wait
 status=0 table=
 for log in "$work"/*.log; do
 	run=$(basename "$log" .log) result=pass
-	grep -q "^--- PASS: TestKernel${run##*.}\b" "$log" || { result=FAIL status=1; echo "== $run"; cat "$log"; }
+	grep -q "^--- PASS: Test\(Kernel\)\?${run##*.}\b" "$log" || { result=FAIL status=1; echo "== $run"; cat "$log"; }
 	table+=$(printf '%-10s %-15s %s' "${run%.*}" "${run##*.}" $result)$'\n'
+	sed -n "s/.*figure: /${run%.*}: /p" "$log" # of a benchmark
 done
 printf '\n%s%d minutes\n' "$table" $(((SECONDS + 30) / 60))
 exit $status
