@@ -56,7 +56,7 @@ type arrivals struct {
 	probedAt time.Time // A probe last arrived then.
 
 	busy          bool // The port was busy when its last packet arrived, or before the watch.
-	used          bool // The port had connections before the watch.
+	connections   int  // The port had so many connections before the watch.
 	withoutProbes bool // Clients' packets have arrived while probes did not.
 }
 
@@ -157,7 +157,7 @@ func (f *portFacts) record(r clientwatch.PortReport, now time.Time, lossTime tim
 		f.failedAttempts.add(now, r.Ignored)
 	}
 	if r.Completed == 0 && r.Refused+r.Failed > r.Repeated {
-		f.failedStream.addWithin(streamPause, now)
+		f.failedStream.addWithin(streamPause, burstLength, now)
 	}
 	f.recordConnections(r, now, lossTime)
 }
@@ -199,9 +199,7 @@ func (f *portFacts) recordArrivals(senders clientwatch.Senders, before clientwat
 		senders |= clientwatch.Clients
 	}
 	a := &f.arrivals
-	if before.All > 0 {
-		a.used = true
-	}
+	a.connections += before.All
 	if senders&clientwatch.Probes != 0 {
 		a.probedAt = now
 		a.withoutProbes = false
@@ -223,18 +221,18 @@ func (f *failures) hasBegun() bool { return !f.first.IsZero() }
 // add records a failure. The run is proven once it has lasted for ClientFailure, or by one conclusive
 // failure. A run that is not proven starts again after a pause of more than ClientRetry.
 func (f *failures) add(now time.Time, conclusive bool) {
-	f.addWithin(timing.ClientRetry, now)
+	f.addWithin(timing.ClientRetry, timing.ClientFailure, now)
 	f.proven = f.proven || conclusive
 }
 
-// addWithin is like add, with another limit for the pause.
-func (f *failures) addWithin(pause time.Duration, now time.Time) {
+// addWithin is like add, with other limits for the pause and for the length that proves the run.
+func (f *failures) addWithin(pause, length time.Duration, now time.Time) {
 	expired := !f.proven && now.Sub(f.last) > pause
 	if !f.hasBegun() || expired {
 		f.first = now
 	}
 	f.last = now
-	if now.Sub(f.first) >= timing.ClientFailure {
+	if now.Sub(f.first) >= length {
 		f.proven = true
 	}
 }

@@ -93,7 +93,7 @@ func (v *vip) recordBusyPorts(now time.Time) {
 //
 // Without this rule, a scanner or one branch's fault would move a service behind a filter, and reset every terminal.
 //
-// Scripts: strangers-behind-filter, way-back-lost, stream-stops-behind-filter, strangers-after-failover.
+// Scripts: strangers-behind-filter, way-back-lost, stream-stops-behind-filter, strangers-after-failover, new-loss-behind-filter.
 func (w *Watch) discountStrangers(v *vip, key clientwatch.Port, now time.Time) bool {
 	p := v.ports[key]
 	if p.loss.since.IsZero() {
@@ -128,12 +128,14 @@ func (w *Watch) contradictionOf(v *vip, p *port, now time.Time) (c contradiction
 		for key, witness := range other.ports {
 			lostTogether := !witness.loss.since.IsZero() && p.loss.since.Sub(witness.loss.since) <= w.lossTime
 			if lostTogether {
-				c.advance(w.contradictionBy(witness, key.UDP, p, v.wholeLossSince.IsZero()))
+				c.advance(w.contradictionBy(other, key, p, v.wholeLossSince.IsZero()))
 			}
 		}
 	}
-	if p.loss.expectsTerminals() && now.Sub(p.loss.since) < quietPause {
-		c.advance(contradiction{single: w.began})
+	// Strangers may get to a new active node before its quiet terminals do. Clients that are locked out soon fail all the time.
+	failsAllTheTime := len(p.seen.recent) >= steadyReports
+	if p.loss.expectsTerminals() && now.Sub(p.loss.since) < quietPause && !failsAllTheTime {
+		c.advance(contradiction{single: w.began, stream: w.began})
 	}
 	return c
 }
@@ -142,16 +144,21 @@ func (w *Watch) contradictionOf(v *vip, p *port, now time.Time) (c contradiction
 //
 // A firewall that drops new connections lets the old ones work, so those contradict a loss only after the new ones
 // have had time to fail. The more a move would reset, the shorter that time is, and the more clients must fail.
-func (w *Watch) contradictionBy(witness *port, udp bool, p *port, pathProbesPass bool) contradiction {
+func (w *Watch) contradictionBy(v *vip, key clientwatch.Port, p *port, pathProbesPass bool) contradiction {
+	witness := v.ports[key]
 	atOnce := w.began
 	soon := p.loss.since.Add(streamPause)
-	later := p.loss.since.Add(timing.ClientRetry)
+	later := p.loss.since.Add(timing.ClientRetry + timing.ClientFailure)
+	single := later
+	if v.terminalsAtLostPorts() > busyClients {
+		single = atOnce
+	}
 
 	completed := !witness.seen.completedAt.Before(witness.loss.since)
 	worked := completed || !witness.seen.workedAt.Before(witness.loss.since)
-	hasTerminals := witness.seen.arrivals.used
+	hasTerminals := witness.seen.arrivals.connections > 0
 	// No probe tests a UDP port, so its requests say no more about a TCP port than old connections do.
-	connected := (completed && (!udp || witness == p)) || (hasTerminals && witness.loss.followedService)
+	connected := (completed && (!key.UDP || witness == p)) || (hasTerminals && witness.loss.followedService)
 	switch {
 	case connected, p.loss.knownFilter && (worked || hasTerminals):
 		return contradiction{single: atOnce, stream: atOnce, stalls: atOnce}
@@ -160,12 +167,22 @@ func (w *Watch) contradictionBy(witness *port, udp bool, p *port, pathProbesPass
 	case worked && p.loss.searching:
 		return contradiction{single: atOnce, stream: later, stalls: atOnce}
 	case worked:
-		return contradiction{single: later, stream: later, stalls: atOnce}
+		return contradiction{single: single, stream: later, stalls: atOnce}
 	case hasTerminals && pathProbesPass: // The terminals have been too quiet to show anything.
-		return contradiction{single: later}
+		return contradiction{single: single}
 	default:
 		return contradiction{}
 	}
+}
+
+// terminalsAtLostPorts returns how many connections the lost ports had when the watch began.
+func (v *vip) terminalsAtLostPorts() (count int) {
+	for _, p := range v.ports {
+		if !p.loss.since.IsZero() {
+			count += p.seen.arrivals.connections
+		}
+	}
+	return count
 }
 
 // advance keeps the earlier of each time.

@@ -79,12 +79,13 @@ func TestFailuresBehindAFilter(t *testing.T) {
 		phases []phase
 		within time.Duration // of the start of the last phase; 0 if the node must stay
 	}{
-		"a monitor":              {phases: []phase{busy, fails(3*second, beside, working)}},
-		"a monitor all along":    {phases: []phase{fails(3*second, beside, working)}},
-		"a flood":                {phases: []phase{busy, fails(once, counts{Failed: 999, Ignored: true, Working: 6}, working)}},
-		"a rejected stranger":    {phases: []phase{busy, fails(second, counts{Refused: 1, Working: 6}, working)}},
-		"beside quiet terminals": {phases: []phase{quiet, {length: 9 * second, every: second, event: dropped}, quiet}},
-		"beside idle terminals":  {phases: []phase{{length: minute}, fails(3*second, dropped, counts{})}},
+		"a monitor":                 {phases: []phase{busy, fails(3*second, beside, working)}},
+		"a monitor all along":       {phases: []phase{fails(3*second, beside, working)}},
+		"a flood":                   {phases: []phase{busy, fails(once, counts{Failed: 999, Ignored: true, Working: 6}, working)}},
+		"a rejected stranger":       {phases: []phase{busy, fails(second, counts{Refused: 1, Working: 6}, working)}},
+		"beside quiet terminals":    {phases: []phase{quiet, {length: 9 * second, every: second, event: dropped}, quiet}},
+		"before any terminal sends": {phases: []phase{fails(3*second, dropped, counts{})}},
+		"beside idle terminals":     {phases: []phase{{length: minute}, fails(3*second, dropped, counts{})}},
 		"after a few reconnections": {
 			phases: []phase{{length: 6 * once, every: once, event: counts{Completed: 1}}, fails(once, beside, working)},
 		},
@@ -97,7 +98,7 @@ func TestFailuresBehindAFilter(t *testing.T) {
 				{length: minute, every: second, event: beside, background: counts{Completed: 1, Working: 6}}, fails(second, beside, working),
 			},
 		},
-		"before the terminals reconnect": {filter: known, idle: true, phases: []phase{{length: 30 * second, every: 3 * second, event: dropped}}},
+		"before the terminals reconnect": {filter: known, idle: true, phases: []phase{{length: 30 * second, every: second, event: dropped}}},
 		"at the next node of a search":   {in: searches, phases: []phase{fails(once, beside, working)}},
 
 		"new connections fail":       {phases: []phase{fails(200*time.Millisecond, beside, working)}, within: lossTime},
@@ -113,6 +114,7 @@ func TestFailuresBehindAFilter(t *testing.T) {
 		"the terminals cannot return": {
 			filter: known, idle: true, phases: []phase{fails(3*second, dropped, counts{})}, within: quietPause + second,
 		},
+		"many cannot return": {filter: known, idle: true, phases: []phase{fails(200*time.Millisecond, dropped, counts{})}, within: lossTime},
 		"the listener is gone": {
 			phases: []phase{busy, fails(once, counts{Refused: 1, Working: 6, Listener: clientwatch.NoListener}, working)}, within: once,
 		},

@@ -98,7 +98,7 @@ func (a *arrivals) isCutOff(began, now time.Time, lossTime time.Duration) bool {
 	case a.busy:
 		return now.Sub(a.lastAt) >= lossTime
 	default:
-		return a.used && now.Sub(timing.Latest(began, a.lastAt)) >= timing.ClientSilence
+		return a.connections > 0 && now.Sub(timing.Latest(began, a.lastAt)) >= timing.ClientSilence
 	}
 }
 

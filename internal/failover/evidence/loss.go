@@ -38,6 +38,7 @@ type lossVerdict struct {
 	silenceEndedAt        time.Time // This node's router forwards again.
 	neighbourReachesSince time.Time // The VIP is lost here, and a neighbour reaches it.
 	unroutedSince         time.Time // The VIP is lost at this node alone, and its routers' replies are lost too.
+	filterChangedSince    time.Time // The reports contradict knownFilter.
 	refutedSince          time.Time // Other nodes show that the confirmed loss concerns no client.
 }
 

@@ -40,6 +40,7 @@ func trafficNames() map[string]Traffic {
 		"quiet":          {{Terminals: Quiet, Connections: Quiet}, {Terminals: Quiet, Connections: Quiet}},
 		"terminals":      {{Terminals: Quiet, Connections: Absent}, {Terminals: Quiet, Connections: Absent}},
 		"busy-terminals": {{Connections: Absent}, {Connections: Absent}},
+		"rare":           {{Terminals: Absent, Connections: Quiet}, {Terminals: Absent, Connections: Quiet}},
 		"short":          {{Terminals: Absent, Connections: Busy}, {Terminals: Absent, Connections: Busy}},
 		"none":           {{Terminals: Absent, Connections: Absent}, {Terminals: Absent, Connections: Absent}},
 		"udp":            {{Terminals: Absent, Connections: Absent}, {Terminals: Absent, Connections: Busy}},
