@@ -4,9 +4,13 @@ package wan
 
 import (
 	"testing"
+	"time"
 
 	"rhid/internal/api/control"
 )
+
+// longestLoopPhase shifts the withdrawals to just after one of BIRD's route calculations, which are a second apart.
+const longestLoopPhase = 500 * time.Millisecond
 
 // Redistribution drops the ranks, so each site keeps using its own node until that node withdraws without proof.
 // After the repairs, the nodes of two sites do so at the same moment, and the packets loop until the routers have recalculated.
@@ -29,6 +33,7 @@ func TestThreeSitesComeToRestAfterTwoRepairs(t *testing.T) {
 			n.Heal(link)
 		}
 		n.awaitRoute("router-c", "10.0.1.0/24")
+		n.observe(longestLoopPhase)
 		n.servers["a1"] = n.startServer("a1")
 		n.awaitActive("a1")
 		n.startMeasurement("a1")
