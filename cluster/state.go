@@ -79,6 +79,9 @@ type ServiceState struct {
 	// Clients holds the sender's verdicts on its own client traffic, one for each port, the worst first. It is set only
 	// while a loss of probes is confirmed.
 	Clients []ClientEvidence `json:"clients,omitempty"`
+	// SpotChecks holds what the sender has seen of its clients at the ports that no service probe tests, the worst first.
+	// A port at which no client has been seen has no entry.
+	SpotChecks []SpotCheck `json:"spot_checks,omitempty"`
 	// NoListener lists the service's ports on which no socket listens on the sender's host (an observation).
 	// The sender looks only while some Path is Closed or Proxied.
 	NoListener []uint16 `json:"no_listener,omitempty"`

@@ -14,7 +14,8 @@ func SameServiceState(s, o ServiceState) bool {
 }
 
 func sameClients(s, o *ServiceState) bool {
-	return s.Serving == o.Serving && slices.Equal(s.Clients, o.Clients) && slices.Equal(s.NoListener, o.NoListener) && s.Listens == o.Listens
+	sameListeners := slices.Equal(s.NoListener, o.NoListener) && s.Listens == o.Listens
+	return s.Serving == o.Serving && slices.Equal(s.Clients, o.Clients) && slices.Equal(s.SpotChecks, o.SpotChecks) && sameListeners
 }
 
 func samePath(a, b Path) bool {
@@ -23,7 +24,7 @@ func samePath(a, b Path) bool {
 	sameVerdict := a.Suspect == b.Suspect && a.Unreachable == b.Unreachable && a.Filtered == b.Filtered && a.Confirmed == b.Confirmed &&
 		a.SoleObserver == b.SoleObserver
 	samePorts := a.Port == b.Port && slices.Equal(a.LostPorts, b.LostPorts) && a.Closed == b.Closed && a.Proxied == b.Proxied &&
-		a.PortsPassed == b.PortsPassed
+		a.PortsPassed == b.PortsPassed && slices.Equal(a.Unanswered, b.Unanswered)
 	return a.VIP == b.VIP && sameRoute && a.Service == b.Service && samePorts && sameVerdict
 }
 

@@ -31,6 +31,9 @@ type Path struct {
 	// LostPorts lists the ports that used to accept service probes and no longer do (an observation). It is empty if no
 	// probe of the VIP is answered at all.
 	LostPorts []uint16 `json:"lost_ports,omitempty"`
+	// Unanswered lists the ports that do not accept the sender's service probes now, whether or not they used to (an
+	// observation). It is set only if Service is neither empty nor ServiceVerified, and only reports read it.
+	Unanswered []uint16 `json:"unanswered,omitempty"`
 	// Closed means that a lost port answers with a reset, while another port accepts connections (an observation).
 	Closed bool `json:"closed,omitempty"`
 	// Proxied means that a SYN proxy answers the service probes of some port (an observation), so those probes do not
@@ -83,6 +86,18 @@ func (s ServiceProbe) Answered() bool { return s == ServiceVerified || s == Serv
 // Lost reports that the probes show no working service, which may not be confirmed yet.
 func (p Path) Lost() bool {
 	return p.Service == ServiceLost || (len(p.Nodes) == 0 && !p.Service.Answered())
+}
+
+// Accepts reports that a TCP port of the service accepts the sender's service probes.
+func (p Path) Accepts(port uint16) bool {
+	switch {
+	case p.Service == ServiceVerified:
+		return true
+	case len(p.Unanswered) > 0:
+		return !slices.Contains(p.Unanswered, port)
+	default: // Release 0.5.0 names only the ports that it has lost.
+		return len(p.LostPorts) > 0 && !slices.Contains(p.LostPorts, port)
+	}
 }
 
 // PathTo returns the node's probe result for a VIP, and whether it has one.

@@ -12,6 +12,16 @@ const (
 	CauseOldPeer      Cause = "old-peer"      // a peer's release cannot forward
 )
 
+// The causes of an outage. The first four have the values of cluster.ClientSymptom.
+const (
+	CauseHostFirewall   Cause = "host-firewall"   // packets arrive and something listens, but the host drops or rejects them
+	CauseNoListener     Cause = "no-listener"     // no socket listens on the port
+	CauseNoReturn       Cause = "no-return"       // the host's answers leave, and the clients do not get them
+	CauseUnanswered     Cause = "unanswered"      // UDP datagrams reach no socket, or get no answer from the VIP
+	CauseNothingArrives Cause = "nothing-arrives" // neither probes nor clients arrive at the active node
+	CauseChecksFail     Cause = "checks-fail"     // the health checks fail on every node
+)
+
 // The causes of the cluster's problems. They have the values of cluster.ProblemCause.
 const (
 	CauseRoundTrip Cause = "round-trip" // udp-lost: the answers arrive, but too late

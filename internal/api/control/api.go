@@ -130,6 +130,10 @@ type Service struct {
 	Summary string          `json:"summary,omitempty"` // why it is not up
 	Roles   map[string]Role `json:"roles,omitempty"`   // of the nodes in its order
 
+	Delivery     Delivery   `json:"delivery,omitempty"`     // State without the redundancy; read it with Delivered
+	FailingSince time.Time  `json:"failing_since,omitzero"` // the earliest sign of the failure, while clients fail
+	Evidence     []Evidence `json:"evidence,omitempty"`     // what State rests on, for each VIP, site and port
+
 	Remote           bool `json:"remote,omitempty"`            // this node is not in its takeover order, and only reports on it
 	Standbys         int  `json:"standbys,omitempty"`          // nodes that can take it over
 	StandbysExpected int  `json:"standbys_expected,omitempty"` // how many there would be if no node had failed
@@ -139,7 +143,7 @@ type Service struct {
 
 	Election  *Election    `json:"election,omitempty"`
 	Paths     Paths        `json:"paths,omitempty"`
-	Verified  Verification `json:"verified,omitempty"` // summary of all Paths
+	Verified  Verification `json:"verified,omitempty"` // summary of all Paths, but no better than Evidence
 	Handovers []Handover   `json:"handovers,omitempty"`
 	Recovery  []Attempt    `json:"recovery,omitempty"` // while some node has failed an attempt, or is about to make one
 	Clients   []Clients    `json:"clients,omitempty"`  // what the announcing nodes see of their clients, while probes are lost
@@ -153,8 +157,8 @@ type Service struct {
 // Odd reports whether the service is in an abnormal state that deserves an operator's attention.
 func (s *Service) Odd() bool {
 	impaired := !s.Remote && (s.Fitness != services.Ready || s.Degraded || s.Verdict == services.Hold)
-	clientsMayFail := len(s.Holders) == 0 || s.Paths.Has(PathUnreachable) || len(s.Clients) > 0
-	return impaired || clientsMayFail
+	probesAreLost := s.Paths.Has(PathUnreachable) || len(s.Clients) > 0
+	return impaired || probesAreLost || len(s.Holders) == 0 || s.Delivered().Fails()
 }
 
 // Reached reports whether a router has the holder's route. It is true if no router can be observed.

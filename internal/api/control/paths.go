@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"rhid/cluster"
 	"rhid/services"
 )
 
@@ -123,4 +124,9 @@ type Clients struct {
 	Completed int     `json:"completed"`
 	Working   int     `json:"working"`
 	Stalled   int     `json:"stalled"`
+}
+
+// IsOutage reports that the node's new clients are not served.
+func (c Clients) IsOutage() bool {
+	return cluster.ClientEvidence{Verdict: cluster.ClientVerdict(c.Verdict)}.IsOutage()
 }

@@ -22,10 +22,6 @@ func (s *Snapshot) clients(r *Service) (all []control.Clients) {
 	return all
 }
 
-func isOutage(c control.Clients) bool {
-	return cluster.ClientEvidence{Verdict: cluster.ClientVerdict(c.Verdict)}.IsOutage()
-}
-
 // clientAlarms returns the alarms about a node's failing clients. They are raised whether or not a move can help.
 func clientAlarms(r *Service, node string, evidence []cluster.ClientEvidence) (alarms []control.Alarm) {
 	add := func(code string, verdict cluster.ClientVerdict) {

@@ -87,7 +87,7 @@ func (s *Snapshot) probeAlarms(r *Service) (alarms []control.Alarm) {
 	add(control.AlarmProbesFiltered, r.FilteredSince, "one node has lost it, but that node's router reaches it: ",
 		func(p cluster.Path) bool { return p.Unreachable && p.SoleObserver })
 	// A full accept queue also drops probes. Failing clients have their own alarms, so no filter is reported then.
-	if clients := s.clients(r); !slices.ContainsFunc(clients, isOutage) {
+	if clients := s.clients(r); !slices.ContainsFunc(clients, control.Clients.IsOutage) {
 		evidence := filterEvidence(clients)
 		unheard := unheardNodes(r)
 		if unheard != nil {

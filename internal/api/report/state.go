@@ -5,12 +5,27 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"rhid/announce/bgp"
 	"rhid/cluster"
 	"rhid/internal/api/control"
+	"rhid/internal/failover/timing"
+	"rhid/internal/sys/prose"
 	"rhid/services"
 )
+
+// Assessment is the state of a service, and what it rests on.
+type Assessment struct {
+	State        control.ServiceState
+	Summary      string // why it is not up
+	Delivery     control.Delivery
+	FailingSince time.Time          // zero unless clients fail
+	Evidence     []control.Evidence // without Detail, which only a full report needs
+}
+
+// Assess returns the state of a service. It is the only place that decides whether a service is up.
+func (s *Snapshot) Assess(r *Service) Assessment { return s.assess(r, s.Paths(r), s.holders(r)) }
 
 // States returns a lookup of each service's state, which is "" for an unknown name.
 func States(s *Snapshot) func(service string) control.ServiceState {
@@ -23,7 +38,7 @@ func States(s *Snapshot) func(service string) control.ServiceState {
 			}
 		}
 		if r := byName[name]; r != nil {
-			return s.service(r, nil).State
+			return s.Assess(r).State
 		}
 		return ""
 	}
@@ -47,96 +62,154 @@ func (s *Snapshot) isStillForwarded(r *Service) bool {
 	})
 }
 
-// assess returns the state of a service for its clients, and why it is not up.
-func (s *Snapshot) assess(r *Service, v *control.Service) (control.ServiceState, string) {
+// assess is Assess for a caller that has the service's paths and holders already.
+func (s *Snapshot) assess(r *Service, paths control.Paths, holders []control.Holder) Assessment {
+	evidence := s.portEvidence(r, paths)
+	if r.Model.Conf.DNSOnly() {
+		evidence = []control.Evidence{{State: control.StateUp, Basis: control.BasisHealthChecks}}
+		for _, h := range holders {
+			evidence[0].Nodes = append(evidence[0].Nodes, h.Node)
+		}
+	}
+	if state, basis := s.overallEvidence(r, holders); state != "" {
+		for i, e := range evidence {
+			evidence[i] = control.Evidence{VIP: e.VIP, Port: e.Port, UDP: e.UDP, Site: e.Site, State: state, Basis: basis}
+		}
+	}
+	delivery, decisive := sumUp(evidence)
+	a := Assessment{Delivery: delivery, Evidence: evidence}
+	switch delivery {
+	case control.DeliveryFailed, control.DeliveryPartial:
+		a.State = downIf(delivery == control.DeliveryFailed)
+		a.Summary = summarise(decisive)
+		a.FailingSince = s.failingSince(r)
+	case control.DeliveryUnverified:
+		a.State = control.StateUnverified
+		a.Summary = summarise(decisive)
+		if lacksProbes(decisive.Basis) {
+			a.Summary = prose.Join("; ", s.weaknessOf(r, holders), a.Summary)
+		}
+	case control.DeliveryServed:
+		a.State = control.StateUp
+		if a.Summary = s.weaknessOf(r, holders); a.Summary != "" {
+			a.State = control.StateDegraded
+		}
+	}
+	return a
+}
+
+// fill puts the assessment into a service's report. The verification follows from it: probes verify nothing that fails.
+func (a Assessment) fill(v *control.Service) {
+	v.State = a.State
+	v.Summary = a.Summary
+	v.Delivery = a.Delivery
+	v.FailingSince = a.FailingSince
+	v.Evidence = a.Evidence
+	for i := range v.Evidence {
+		v.Evidence[i].Detail = describe(&v.Evidence[i])
+	}
+	v.Verified = v.Paths.Verification()
+	switch {
+	case a.Delivery.Fails():
+		v.Verified = control.Unverified
+	case a.Delivery == control.DeliveryUnverified && v.Verified == control.ServiceVerified:
+		v.Verified = control.RouteVerified
+	}
+}
+
+// overallEvidence returns the state of all ports together, if something settles it whatever probes and clients show.
+// It returns "" otherwise.
+func (s *Snapshot) overallEvidence(r *Service, holders []control.Holder) (control.ServiceState, control.Basis) {
 	switch {
 	case s.Shadow != nil:
-		return control.StateUnverified, "shadow mode"
+		return control.StateUnverified, control.BasisShadow
 	case s.isCutOff():
-		return control.StateUnverified, "this node is cut off"
-	case !slices.ContainsFunc(v.Holders, control.Holder.Reached) && !s.isStillForwarded(r):
-		return assessUnrouted(r)
+		return control.StateUnverified, control.BasisCutOff
+	case !slices.ContainsFunc(holders, control.Holder.Reached) && !s.isStillForwarded(r):
+		return unroutedEvidence(r)
+	case keepsFailedRoute(r) && mayBeServedByUnheardNode(r):
+		return control.StateUnverified, control.BasisSilentNode
+	case keepsFailedRoute(r):
+		return control.StateDown, control.BasisChecksFail
+	default:
+		return "", ""
 	}
-	if keepsFailedRoute(r) {
-		if mayBeServedByUnheardNode(r) {
-			return control.StateUnverified, "clients go to a node that this one cannot hear"
-		}
-		return control.StateDown, "it fails on every node"
-	}
-	if state, why := assessClients(r, v); state != "" {
-		return state, why
-	}
-	weakness := weaknessOf(r, v)
-	switch {
-	case len(v.Paths) > 0 && !isProbed(v.Paths):
-		return control.StateUnverified, cmp.Or(weakness, "no probe confirms it")
-	case weakness != "":
-		return control.StateDegraded, weakness
-	}
-	return control.StateUp, ""
 }
 
-// assessUnrouted is assess for a service that no live node has a route of.
-func assessUnrouted(r *Service) (control.ServiceState, string) {
+// unroutedEvidence is overallEvidence for a service that no live node has a route of.
+func unroutedEvidence(r *Service) (control.ServiceState, control.Basis) {
 	switch {
 	case r.Plan.Wanted == 0 && len(r.Plan.Candidates) > 0:
-		return control.StateDown, "drained by an operator"
+		return control.StateDown, control.BasisDrained
 	case r.Plan.Defers():
-		return control.StateUnverified, "a silent node has the route"
+		return control.StateUnverified, control.BasisSilentNode
 	case r.Short.IsZero() || r.State.Code == services.CodeRefused:
-		return control.StateUnverified, "the active node is not known yet"
+		return control.StateUnverified, control.BasisChanging
+	case r.FailsEverywhere():
+		return control.StateDown, control.BasisChecksFail
 	default:
-		return control.StateDown, "no node announces it"
+		return control.StateDown, control.BasisNoRoute
 	}
 }
 
-// isProbed reports whether probes confirm each VIP from at least one site. One site is enough, because another site
-// may have no live node to probe from.
-func isProbed(paths control.Paths) bool {
-	return !slices.ContainsFunc(paths.ByVIP(), func(vip control.Paths) bool {
-		return !slices.ContainsFunc(vip, func(p control.Path) bool { return p.State == control.PathReached || p.ServiceVerified })
-	})
-}
-
-// downIf returns the state of a service with failing clients: down if they fail everywhere, and degraded otherwise.
-func downIf(everywhere bool) control.ServiceState {
-	if everywhere {
-		return control.StateDown
-	}
-	return control.StateDegraded
-}
-
-// assessClients returns the state of a service whose clients or probes fail, and why. It returns "" if nothing shows
-// a failure. The service is down only if nothing shows that any client is served.
-func assessClients(r *Service, v *control.Service) (control.ServiceState, string) {
-	onlyPort := len(r.Model.Conf.Ports) <= 1
-	if i := slices.IndexFunc(v.Clients, isOutage); i >= 0 {
-		c := &v.Clients[i]
-		return downIf(len(v.Holders) == 1 && onlyPort), fmt.Sprintf("connections fail at %s", c.Node)
-	}
-	works := slices.ContainsFunc(v.Paths, func(p control.Path) bool { return p.State == control.PathReached && (p.Port == 0 || !onlyPort) })
-	if i := slices.IndexFunc(v.Paths, func(p control.Path) bool { return p.State == control.PathUnreachable && !p.SoleObserver }); i >= 0 {
-		p := &v.Paths[i]
-		if p.Port != 0 {
-			return downIf(!works && onlyPort), fmt.Sprintf("port %d is unreachable", p.Port)
+// sumUp returns the delivery of a service, and the entry that explains it best unless the service is served.
+//
+// Any failure counts, and the service has failed as a whole if nothing shows that any client is served. Without a failure,
+// each port of each VIP needs evidence from one site. One is enough, because another may have no live node to probe from.
+func sumUp(all []control.Evidence) (control.Delivery, *control.Evidence) {
+	var failure, missing *control.Evidence
+	anyWorks := false
+	shown := map[port]bool{}
+	for i := range all {
+		e := &all[i]
+		if e.State == control.StateUp || e.State == control.StateDegraded {
+			anyWorks = true
+			shown[portOf(e)] = true
 		}
-		return downIf(!works), "unreachable from " + cmp.Or(p.Site, strings.Join(p.UnreachableFrom, ", "))
+		if e.Fails() && (failure == nil || (failure.Nodes == nil && e.Nodes != nil)) {
+			failure = e
+		}
 	}
-	if !r.Unreachable.IsZero() {
-		return downIf(!works), "unreachable; trying another node"
+	for i := range all {
+		if e := &all[i]; !shown[portOf(e)] && (missing == nil || missing.Basis == control.BasisNoProber) {
+			missing = e
+		}
 	}
-	if i := slices.IndexFunc(v.Paths, func(p control.Path) bool { return p.SoleObserver }); i >= 0 {
-		return control.StateUnverified, "the probes of " + v.Paths[i].UnreachableFrom[0] + " are lost"
+	switch {
+	case failure != nil && anyWorks:
+		return control.DeliveryPartial, failure
+	case failure != nil:
+		return control.DeliveryFailed, failure
+	case missing != nil:
+		return control.DeliveryUnverified, missing
+	default:
+		return control.DeliveryServed, nil
 	}
-	if i := slices.IndexFunc(v.Paths, func(p control.Path) bool { return p.Port != 0 }); i >= 0 && !r.RefusedSince.IsZero() {
-		return downIf(onlyPort), fmt.Sprintf("nothing listens on port %d", v.Paths[i].Port)
-	}
-	return "", ""
 }
 
-// weaknessOf says why a service whose clients are served is degraded, or returns "".
-func weaknessOf(r *Service, v *control.Service) string {
-	active := len(slices.DeleteFunc(slices.Clone(v.Holders), func(h control.Holder) bool { return !h.Reached() }))
+func portOf(e *control.Evidence) port {
+	return port{vip: e.VIP, number: uint16(e.Port), udp: e.UDP} //nolint:gosec // it was a uint16
+}
+
+// failingSince returns the earliest sign of a service's present failure.
+func (s *Snapshot) failingSince(r *Service) time.Time {
+	since := timing.Earliest(r.Unreachable, timing.Earliest(r.ClientsSince, r.RefusedSince))
+	if !r.ClientsSince.IsZero() { // A spot check says for how long the clients had failed when it found them failing.
+		for _, w := range s.witnesses(r) {
+			for _, check := range w.state.SpotChecks {
+				since = timing.Earliest(since, r.ClientsSince.Add(-time.Duration(check.Seconds*float64(time.Second))))
+			}
+		}
+	}
+	if since.IsZero() && keepsFailedRoute(r) && len(r.Redundancy.Faults) > 0 {
+		return lastFault(r)
+	}
+	return cmp.Or(since, r.Short, r.Changed)
+}
+
+// weaknessOf says what a service lacks in redundancy, or returns "".
+func (s *Snapshot) weaknessOf(r *Service, holders []control.Holder) string {
+	active := len(slices.DeleteFunc(slices.Clone(holders), func(h control.Holder) bool { return !h.Reached() }))
 	standsBy := func(c services.Candidate) bool { return c.Alive && !c.Chosen && c.Fitness >= services.Trial }
 	switch {
 	case active == 0:
@@ -145,7 +218,7 @@ func weaknessOf(r *Service, v *control.Service) string {
 		return fmt.Sprintf("%d of %d nodes are active", active, r.Plan.Wanted)
 	case active == 1 && len(r.Plan.Candidates) > 1 && !slices.ContainsFunc(r.Plan.Candidates, standsBy):
 		return "no standby"
-	case slices.ContainsFunc(v.Handovers, func(h control.Handover) bool { return h.State == string(cluster.HandoverBackup) }):
+	case slices.ContainsFunc(s.handovers(r), func(h control.Handover) bool { return h.State == string(cluster.HandoverBackup) }):
 		return "a site uses a backup route"
 	}
 	return ""

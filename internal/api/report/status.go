@@ -64,14 +64,13 @@ func (s *Snapshot) service(r *Service, vips []announce.VIPStatus) control.Servic
 		Remote: r.Remote, Standbys: r.Redundancy.Standbys, StandbysExpected: r.Redundancy.StandbysExpected,
 	}
 	out.Recovery = s.recovery(r)
-	out.Verified = out.Paths.Verification()
 	for _, c := range d.Candidates {
 		if c.Node == s.Model.Self.Name { // the candidate's fitness includes operator overrides
 			out.Fitness = c.Fitness
 			out.Remedy = c.Remedy
 		}
 	}
-	out.State, out.Summary = s.assess(r, &out)
+	s.assess(r, out.Paths, out.Holders).fill(&out)
 	out.Roles = s.roles(r, &out)
 	if s.Shadow != nil {
 		makeHypothetical(&out)

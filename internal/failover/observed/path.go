@@ -118,6 +118,9 @@ func (p *Path) LeadsTo(node, self string) bool {
 func (p *Path) Report(vip netip.Prefix) cluster.Path {
 	report := cluster.Path{VIP: vip, Nodes: p.Nodes, Proxied: p.Service.Proxied != 0}
 	report.Service, report.Port = p.serviceState()
+	if report.Service != "" {
+		report.Unanswered = (pathprobe.AllPorts(len(p.Ports)) &^ p.Service.Answered).Numbers(p.Ports)
+	}
 	lostPorts := p.Service.Lost & p.KnownPorts
 	anyAnswer := len(p.Nodes) > 0 || p.Service.Answered != 0
 	if lostPorts != 0 && anyAnswer {

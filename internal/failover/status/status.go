@@ -51,6 +51,9 @@ type Service struct {
 	SteppedDownSince time.Time // when some node stepped down
 	UndoneSince      time.Time // when some node took the service back after a failed move
 
+	SpotChecks []cluster.SpotCheck // what this node has seen of the clients that no probe speaks for
+	AnswersDue []uint16            // the UDP ports at which a health check expects an answer
+
 	StillNeeded      []string // drained nodes that are the last resort or a backup
 	StillNeededSince time.Time
 
@@ -209,4 +212,19 @@ func (r *Service) Alarm(code string, since time.Time, detail string) control.Ala
 func (r *Service) InRouters(others Routed) Routed {
 	others.Add(r.Act.Announcing(), r.Exported.Places, r.Exported.Sent)
 	return others
+}
+
+// FailsEverywhere reports that the service's health checks fail on every node of its order that is running.
+func (r *Service) FailsEverywhere() bool {
+	failures := 0
+	for i := range r.Plan.Candidates {
+		switch c := &r.Plan.Candidates[i]; {
+		case !c.Alive:
+		case slices.Contains([]services.Code{services.CodeCheckDown, services.CodePoolDown, services.CodeGroupCheck}, c.Reason.Code):
+			failures++
+		default:
+			return false
+		}
+	}
+	return failures > 0
 }

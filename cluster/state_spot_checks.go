@@ -1,0 +1,28 @@
+package cluster
+
+// SpotCheck is what an announcing node has seen of the clients of a port that no service probe tests. It is for
+// reports alone: no failover rule reads it, and release 0.5.0 ignores it.
+//
+// The verdict ClientsUnknown means that older connections work, and that nothing shows whether a new one would.
+// ClientsCutOff means that the probes have stopped arriving at the port, and that no client's packet arrives either.
+// Only a failure has counts, and they are those of the moment at which it was found.
+type SpotCheck struct {
+	ClientEvidence
+
+	// Symptom says how the clients fail, if the verdict is ClientsFailing.
+	Symptom ClientSymptom `json:"symptom,omitempty"`
+}
+
+// ClientSymptom is the way in which clients fail at a node.
+type ClientSymptom string
+
+// The symptoms.
+const (
+	SymptomDropped    ClientSymptom = "host-firewall" // the host drops or rejects the packets, although something listens
+	SymptomNoListener ClientSymptom = "no-listener"   // no socket listens on the port
+	SymptomNoReturn   ClientSymptom = "no-return"     // the host answers, and the clients do not get the answers
+	SymptomUnanswered ClientSymptom = "unanswered"    // UDP datagrams reach no socket, or get no answer from the VIP
+)
+
+// IsFailure reports that clients fail at the sender, or do not get there.
+func (c SpotCheck) IsFailure() bool { return c.IsOutage() || c.Verdict == ClientsCutOff }

@@ -1,0 +1,121 @@
+package control
+
+import (
+	"fmt"
+	"net/netip"
+	"slices"
+
+	"rhid/internal/alarm"
+)
+
+// Delivery says whether the clients of a service are served. Unlike ServiceState, it leaves the redundancy out.
+type Delivery string
+
+// The degrees of delivery.
+const (
+	DeliveryServed     Delivery = "served"     // every port of every VIP is shown to work, and nothing shows a failure
+	DeliveryPartial    Delivery = "partial"    // some ports, sites or nodes fail, and others work
+	DeliveryFailed     Delivery = "failed"     // clients fail, and nothing shows that any is served
+	DeliveryUnverified Delivery = "unverified" // nothing shows a failure, but some port lacks evidence
+)
+
+// Fails reports that some or all clients fail.
+func (d Delivery) Fails() bool { return d == DeliveryPartial || d == DeliveryFailed }
+
+// Evidence is the state of one port of a VIP for the clients of one site, and what that state rests on.
+type Evidence struct {
+	VIP  netip.Prefix `json:"vip,omitzero"`   // zero for a service that is steered by DNS alone
+	Port int          `json:"port,omitempty"` // 0 if the service lists no port
+	UDP  bool         `json:"udp,omitempty"`
+	Site string       `json:"site,omitempty"`
+
+	State  ServiceState `json:"state"` // degraded means that only some of the site's nodes or routers fail
+	Basis  Basis        `json:"basis"`
+	Cause  alarm.Cause  `json:"cause,omitempty"` // the fault that a failure points to; the alarm has the advice for it
+	Nodes  []string     `json:"nodes,omitempty"` // at which the clients are served, or fail
+	Detail string       `json:"detail"`          // the basis as a sentence
+}
+
+// Fails reports that some or all of the site's clients fail at the port.
+func (e *Evidence) Fails() bool { return e.State == StateDown || e.State == StateDegraded }
+
+// PortName returns, for example, "port 443" or "UDP port 53". It returns "the VIP" if the service lists no port.
+func (e *Evidence) PortName() string {
+	switch {
+	case e.Port == 0:
+		return "the VIP"
+	case e.UDP:
+		return fmt.Sprint("UDP port ", e.Port)
+	default:
+		return fmt.Sprint("port ", e.Port)
+	}
+}
+
+// Basis is the evidence for a state, or says which evidence is missing.
+type Basis string
+
+// The bases of the state up.
+const (
+	BasisServiceProbe Basis = "service-probe" // another node's service probe connects
+	BasisClients      Basis = "clients"       // the active node sees that its clients are served
+	BasisDatagrams    Basis = "datagrams"     // datagrams arrive at a UDP port from which no health check expects an answer
+	BasisRoute        Basis = "route"         // the service lists no port, and its route leads to a node
+	BasisHealthChecks Basis = "health-checks" // the service has no VIP, and its health checks pass
+)
+
+// The bases of the states down and degraded.
+const (
+	BasisClientsFail    Basis = "clients-fail"    // clients arrive at a node, and fail there
+	BasisProbesLost     Basis = "probes-lost"     // probes that used to pass are lost
+	BasisNothingArrives Basis = "nothing-arrives" // neither those probes nor any client arrive at the active node
+	BasisPortRefused    Basis = "port-refused"    // the port has only ever refused its service probes
+	BasisChecksFail     Basis = "checks-fail"     // the health checks fail on every node
+	BasisNoRoute        Basis = "no-route"        // no node announces the service, for another reason
+	BasisDrained        Basis = "drained"         // an operator has drained the whole service
+)
+
+// The bases of the state unverified. Each names what is missing.
+const (
+	BasisProbesUnanswered Basis = "probes-unanswered" // probes have never passed or are filtered, and no client has come
+	BasisNoProber         Basis = "no-prober"         // no other node probes the port, and no client has come
+	BasisNoDatagram       Basis = "no-datagram"       // no probe tests a UDP port, and no client has come
+	BasisOldConnections   Basis = "old-connections"   // older connections work, but no new one has been seen to
+	BasisSilentNode       Basis = "silent-node"       // the clients go to a node that gossip does not reach
+	BasisChanging         Basis = "changing"          // the active node is not known yet, or is being replaced
+	BasisCutOff           Basis = "cut-off"           // this node reaches neither a peer nor a router
+	BasisShadow           Basis = "shadow"            // the daemon runs in shadow mode
+)
+
+// Delivered returns the service's Delivery. Release 0.5.0 sends none, so its State stands in for it.
+func (s *Service) Delivered() Delivery {
+	switch {
+	case s.Delivery != "":
+		return s.Delivery
+	case s.State == StateDown:
+		return DeliveryFailed
+	case s.State == StateDegraded && (s.Paths.Has(PathUnreachable) || slices.ContainsFunc(s.Clients, Clients.IsOutage)):
+		return DeliveryPartial
+	case s.State == StateUp, s.State == StateDegraded:
+		return DeliveryServed
+	default:
+		return DeliveryUnverified
+	}
+}
+
+// ServedAt returns the sorted nodes at which some port is shown to work.
+func (s *Service) ServedAt() []string {
+	return s.nodesWith(func(e *Evidence) bool { return e.State == StateUp })
+}
+
+// FailingAt returns the sorted nodes at which clients are known to fail.
+func (s *Service) FailingAt() []string { return s.nodesWith((*Evidence).Fails) }
+
+func (s *Service) nodesWith(matches func(*Evidence) bool) (nodes []string) {
+	for i := range s.Evidence {
+		if e := &s.Evidence[i]; matches(e) {
+			nodes = append(nodes, e.Nodes...)
+		}
+	}
+	slices.Sort(nodes)
+	return slices.Compact(nodes)
+}

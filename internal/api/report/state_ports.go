@@ -1,0 +1,339 @@
+package report
+
+import (
+	"net/netip"
+	"slices"
+
+	"rhid/cluster"
+	"rhid/internal/alarm"
+	"rhid/internal/api/control"
+	"rhid/services"
+)
+
+// This file judges one port of a VIP for one site. state.go sums the results up for the service.
+
+// witness is a live node, with what it reports about a service.
+type witness struct {
+	name, site string
+	state      cluster.ServiceState
+}
+
+// witnesses returns the live nodes. A single node has no gossip, so its report is made from the engine's state.
+func (s *Snapshot) witnesses(r *Service) (all []witness) {
+	if s.View == nil {
+		own := cluster.ServiceState{State: r.State, SpotChecks: r.SpotChecks}
+		own.Announcing = r.Act.Announcing()
+		return []witness{{name: s.Model.Self.Name, site: s.Model.Self.Site, state: own}}
+	}
+	all = make([]witness, 0, len(s.View.Nodes))
+	for n := range s.liveNodes {
+		all = append(all, witness{name: n.Name, site: n.Site, state: n.Service(r.Model.Name)})
+	}
+	return all
+}
+
+// port is a listed port of a VIP. Its number is 0 if the service lists none.
+type port struct {
+	vip    netip.Prefix
+	number uint16
+	udp    bool
+}
+
+func portsOf(r *Service, vip netip.Prefix) (ports []port) {
+	for _, number := range r.Model.Ports() {
+		ports = append(ports, port{vip: vip, number: number})
+	}
+	for _, number := range r.Model.Conf.UDPPorts {
+		ports = append(ports, port{vip: vip, number: uint16(number), udp: true}) //nolint:gosec // validated
+	}
+	if ports == nil {
+		return []port{{vip: vip}}
+	}
+	return ports
+}
+
+// isSubjectOf reports whether a verdict on clients is about this port.
+func (p port) isSubjectOf(e *cluster.ClientEvidence) bool {
+	return e.VIP == p.vip && e.Port == p.number && e.UDP == p.udp
+}
+
+// isLostIn reports whether a node's lost probes concern this port: the port's own probes are lost, or all of the VIP's.
+func (p port) isLostIn(probes *cluster.Path) bool {
+	return len(probes.LostPorts) == 0 || (!p.udp && slices.Contains(probes.LostPorts, p.number))
+}
+
+// siteView is what the live nodes know about one VIP, as the clients of one site reach it.
+type siteView struct {
+	service *Service
+	path    *control.Path
+	all     []witness
+	servers []*witness // the nodes that the site's clients may arrive at
+
+	mayReachSilentNode bool
+}
+
+// portEvidence returns the evidence for each VIP, site and port, without its Detail. paths are those of the service.
+func (s *Snapshot) portEvidence(r *Service, paths control.Paths) (all []control.Evidence) {
+	witnesses := s.witnesses(r)
+	for i := range paths {
+		path := &paths[i]
+		view := siteView{service: r, path: path, all: witnesses, servers: serversOf(path, witnesses)}
+		view.mayReachSilentNode = s.mayReachSilentNode(r.Model.Name, path)
+		for _, p := range portsOf(r, path.VIP) {
+			e := view.judge(p)
+			e.VIP = p.vip
+			e.Port = int(p.number)
+			e.UDP = p.udp
+			e.Site = path.Site
+			all = append(all, e)
+		}
+	}
+	return all
+}
+
+// serversOf returns the nodes that a site's path probes reach, and the announcing nodes of that site.
+// If there are none, the site's clients may go to any announcing node.
+func serversOf(path *control.Path, all []witness) []*witness {
+	var near, announcing []*witness
+	for i := range all {
+		w := &all[i]
+		if slices.Contains(path.Nodes, w.name) || (w.state.Announcing && w.site == path.Site) {
+			near = append(near, w)
+		}
+		if w.state.Announcing {
+			announcing = append(announcing, w)
+		}
+	}
+	if near == nil {
+		return announcing
+	}
+	return near
+}
+
+// judge gives the state of a port. Failing clients come first, and then lost probes, unless the clients contradict them.
+// Without either, the port is up if anything shows that it works. Weaker signs of a failure count only after that.
+func (v *siteView) judge(p port) control.Evidence {
+	success := v.success(p)
+	if failure := v.failingClients(p); failure.Nodes != nil {
+		servedElsewhere := slices.ContainsFunc(success.Nodes, func(node string) bool { return !slices.Contains(failure.Nodes, node) })
+		failure.State = downIf(!servedElsewhere)
+		return failure
+	}
+	if v.isUnreachable(p) {
+		return control.Evidence{State: downIf(success.Nodes == nil), Basis: control.BasisProbesLost}
+	}
+	if success.Nodes != nil {
+		return success
+	}
+	if failure := v.silentFailure(p); failure.State != "" {
+		return failure
+	}
+	return control.Evidence{State: control.StateUnverified, Basis: v.missingEvidence(p)}
+}
+
+// downIf returns the state of something whose clients fail: down if all of them do, and degraded otherwise.
+func downIf(allFail bool) control.ServiceState {
+	if allFail {
+		return control.StateDown
+	}
+	return control.StateDegraded
+}
+
+// success returns the evidence that a port works. It has no Nodes if there is none.
+func (v *siteView) success(p port) control.Evidence {
+	e := control.Evidence{State: control.StateUp, Basis: control.BasisServiceProbe, Nodes: v.probedNodes(p)}
+	if p.number == 0 {
+		e.Basis = control.BasisRoute
+	}
+	if e.Nodes != nil {
+		return e
+	}
+	e.Basis = control.BasisClients
+	if p.udp && !slices.Contains(v.service.AnswersDue, p.number) {
+		e.Basis = control.BasisDatagrams
+	}
+	for _, w := range v.servers {
+		drawsSite := w.site == v.path.Site || slices.Contains(v.path.Nodes, w.name)
+		if drawsSite && w.serves(p) {
+			e.Nodes = append(e.Nodes, w.name)
+		}
+	}
+	return e
+}
+
+// probedNodes returns the nodes at which a probe shows that a port works for the site. A node whose health checks fail
+// is not among them, because a proxy accepts connections even if it has no server left.
+func (v *siteView) probedNodes(p port) (nodes []string) {
+	switch {
+	case p.udp:
+		return nil
+	case p.number == 0 && len(v.path.Nodes) > 0:
+		return v.reachedNodes()
+	case p.number == 0, v.mayReachSilentNode:
+		return nil
+	}
+	for _, server := range v.servers {
+		testable := !server.state.Unprobed && !server.hasFailed()
+		if testable && v.probeConnects(p, server) {
+			nodes = append(nodes, server.name)
+		}
+	}
+	return nodes
+}
+
+// reachedNodes returns the nodes that the site's path probes reach, without those whose health checks fail.
+func (v *siteView) reachedNodes() (nodes []string) {
+	for _, node := range v.path.Nodes {
+		if !slices.ContainsFunc(v.servers, func(w *witness) bool { return w.name == node && w.hasFailed() }) {
+			nodes = append(nodes, node)
+		}
+	}
+	return nodes
+}
+
+// probeConnects reports whether a service probe from the site connects to a port of a node. A node cannot probe itself,
+// so for a node that its own site reaches, the probes from other sites count too.
+func (v *siteView) probeConnects(p port, server *witness) bool {
+	reachedInOwnSite := server.site == v.path.Site && slices.Contains(v.path.Nodes, server.name)
+	for i := range v.all {
+		w := &v.all[i]
+		if w == server || (w.site != v.path.Site && !reachedInOwnSite) {
+			continue
+		}
+		probes, _ := w.state.PathTo(p.vip)
+		// Where path probes are filtered, it is not known which of the announcing nodes has answered.
+		mayArrive := slices.Contains(probes.Nodes, server.name) || (len(probes.Nodes) == 0 && server.state.Announcing)
+		if mayArrive && probes.Accepts(p.number) {
+			return true
+		}
+	}
+	return false
+}
+
+// failingClients returns the evidence that clients fail at a port. It has no Nodes if there is none.
+func (v *siteView) failingClients(p port) control.Evidence {
+	e := control.Evidence{Basis: control.BasisClientsFail}
+	for _, w := range v.servers {
+		check := w.spotCheck(p)
+		if check.IsOutage() || w.watchVerdict(p).IsOutage() {
+			e.Nodes = append(e.Nodes, w.name)
+			e.Cause = alarm.Cause(check.Symptom)
+		}
+	}
+	return e
+}
+
+// isUnreachable reports whether a node of the site has lost probes of a port that used to pass, and nothing explains that.
+// A node that sees its own clients served knows better than its own probes.
+func (v *siteView) isUnreachable(p port) bool {
+	return v.anyProbes(p, func(w *witness, probes *cluster.Path) bool {
+		return probes.Unreachable && !probes.SoleObserver && p.isLostIn(probes) && !w.servesAnyPortOf(p.vip)
+	})
+}
+
+// silentFailure returns the evidence against a port at which no client is seen. It has no State if there is none.
+func (v *siteView) silentFailure(p port) control.Evidence {
+	down := control.Evidence{State: control.StateDown}
+	var cutOff []string
+	for _, w := range v.servers {
+		if w.spotCheck(p).Verdict == cluster.ClientsCutOff {
+			cutOff = append(cutOff, w.name)
+		}
+	}
+	refused := func(_ *witness, probes *cluster.Path) bool {
+		return probes.Service == cluster.ServiceRefused && probes.Port == p.number && !p.udp
+	}
+	// During a recovery, each attempt has to confirm the loss again, and the outage goes on meanwhile.
+	stillLost := func(w *witness, probes *cluster.Path) bool {
+		return probes.Suspect && !probes.SoleObserver && !probes.Filtered && p.isLostIn(probes) && !w.servesAnyPortOf(p.vip)
+	}
+	switch {
+	case cutOff != nil && len(cutOff) == len(v.servers):
+		down.Basis = control.BasisNothingArrives
+		down.Cause = alarm.CauseNothingArrives
+		down.Nodes = cutOff
+	case v.anyProbes(p, refused):
+		down.Basis = control.BasisPortRefused
+		down.Cause = alarm.CauseNoListener
+	case !v.service.Unreachable.IsZero() && v.anyProbes(p, stillLost):
+		down.Basis = control.BasisProbesLost
+	default:
+		return control.Evidence{}
+	}
+	return down
+}
+
+// missingEvidence says why nothing shows whether a port works.
+func (v *siteView) missingEvidence(p port) control.Basis {
+	keepsConnections := func(w *witness) bool { return w.spotCheck(p).Verdict == cluster.ClientsUnknown }
+	probesOthers := func(w *witness, _ *cluster.Path) bool { return !w.state.Announcing || p.number == 0 }
+	switch {
+	case v.mayReachSilentNode:
+		return control.BasisSilentNode
+	case slices.ContainsFunc(v.servers, (*witness).hasFailed):
+		return control.BasisChanging
+	case slices.ContainsFunc(v.servers, keepsConnections):
+		return control.BasisOldConnections
+	case p.udp:
+		return control.BasisNoDatagram
+	case v.anyProbes(p, probesOthers):
+		return control.BasisProbesUnanswered
+	default:
+		return control.BasisNoProber
+	}
+}
+
+// anyProbes reports whether the probe results of some node of the site match.
+func (v *siteView) anyProbes(p port, matches func(*witness, *cluster.Path) bool) bool {
+	for i := range v.all {
+		w := &v.all[i]
+		if w.site != v.path.Site {
+			continue
+		}
+		at := slices.IndexFunc(w.state.Paths, func(probes cluster.Path) bool { return probes.VIP == p.vip })
+		if at >= 0 && matches(w, &w.state.Paths[at]) {
+			return true
+		}
+	}
+	return false
+}
+
+func (w *witness) hasFailed() bool { return w.state.Fitness == services.Out }
+
+// spotCheck returns the node's spot check of a port, or the zero value.
+func (w *witness) spotCheck(p port) cluster.SpotCheck {
+	for _, check := range w.state.SpotChecks {
+		if p.isSubjectOf(&check.ClientEvidence) {
+			return check
+		}
+	}
+	return cluster.SpotCheck{}
+}
+
+// watchVerdict returns what the node's failover rules have concluded about the clients of a port, or the zero value.
+func (w *witness) watchVerdict(p port) cluster.ClientEvidence {
+	for _, e := range w.state.Clients {
+		if p.isSubjectOf(&e) {
+			return e
+		}
+	}
+	return cluster.ClientEvidence{}
+}
+
+// serves reports whether the node has recently seen a client served at a port. The failover rules keep their verdict
+// served until a client contradicts it, so that verdict counts only with recent connections. It is all that release 0.5.0 sends.
+func (w *witness) serves(p port) bool {
+	if w.hasFailed() {
+		return false
+	}
+	if check := w.spotCheck(p); check.Verdict != "" {
+		return check.Verdict == cluster.ClientsServed
+	}
+	watched := w.watchVerdict(p)
+	return watched.Verdict == cluster.ClientsServed && watched.Completed+watched.Working > 0
+}
+
+func (w *witness) servesAnyPortOf(vip netip.Prefix) bool {
+	served := func(c cluster.SpotCheck) bool { return c.VIP == vip && c.Verdict == cluster.ClientsServed }
+	return slices.ContainsFunc(w.state.SpotChecks, served)
+}

@@ -1,0 +1,135 @@
+package report
+
+import (
+	"strings"
+
+	"rhid/internal/alarm"
+	"rhid/internal/api/control"
+)
+
+// This file puts the evidence into words. Nothing decides by them.
+
+// summarise returns the few words that stand beside a service's state, from the entry that has decided that state.
+func summarise(e *control.Evidence) string {
+	switch {
+	case e.Basis == control.BasisClientsFail && !e.UDP:
+		return "connections fail at " + strings.Join(e.Nodes, ", ")
+	case e.Basis == control.BasisClientsFail:
+		return "UDP requests fail at " + strings.Join(e.Nodes, ", ")
+	case e.Basis != control.BasisProbesLost:
+		return describe(e)
+	case e.Port == 0 && e.Site == "":
+		return "unreachable"
+	case e.Port == 0:
+		return "unreachable from " + e.Site
+	case e.Site == "":
+		return e.PortName() + " is unreachable"
+	default:
+		return e.PortName() + " is unreachable from " + e.Site
+	}
+}
+
+// describe returns an entry's basis as a sentence.
+func describe(e *control.Evidence) string {
+	text := template(e)
+	if !strings.Contains(text, "{") {
+		return text
+	}
+	text = strings.Replace(text, "{port}", e.PortName(), 1)
+	return strings.Replace(text, "{nodes}", strings.Join(e.Nodes, ", "), 1)
+}
+
+// template returns the sentence of an entry, with placeholders for its port and its nodes.
+func template(e *control.Evidence) string {
+	switch e.State {
+	case control.StateUp:
+		return successTemplate(e.Basis)
+	case control.StateUnverified:
+		return gapTemplate(e)
+	default:
+		return failureTemplate(e)
+	}
+}
+
+func successTemplate(basis control.Basis) string {
+	switch basis {
+	case control.BasisServiceProbe:
+		return "a service probe connects to {port} at {nodes}"
+	case control.BasisClients:
+		return "clients of {port} are served at {nodes}"
+	case control.BasisDatagrams:
+		return "datagrams arrive at {port} of {nodes}; no health check expects an answer there"
+	case control.BasisRoute:
+		return "the route leads to {nodes}; the service lists no ports, so nothing tests them"
+	default:
+		return "the health checks pass at {nodes}; the service has no VIP to probe"
+	}
+}
+
+func failureTemplate(e *control.Evidence) string {
+	switch e.Basis {
+	case control.BasisClientsFail:
+		return "clients of {port} fail at {nodes}" + describeCause(e.Cause, ": ")
+	case control.BasisProbesLost:
+		return "the probes of {port} used to pass, and are lost"
+	case control.BasisNothingArrives:
+		return "neither probes nor clients arrive at {port} of {nodes}"
+	case control.BasisPortRefused:
+		return "nothing listens on {port}"
+	case control.BasisChecksFail:
+		return "it fails on every node"
+	case control.BasisDrained:
+		return "drained by an operator"
+	default:
+		return "no node announces it"
+	}
+}
+
+func gapTemplate(e *control.Evidence) string {
+	switch {
+	case e.Port == 0 && lacksProbes(e.Basis):
+		return "no probe confirms it"
+	case e.Basis == control.BasisProbesUnanswered:
+		return "no service probe connects to {port}, and no client has come"
+	case e.Basis == control.BasisNoProber:
+		return "no other node probes {port}, and no client has come"
+	case e.Basis == control.BasisNoDatagram:
+		return "no client has come to {port}"
+	case e.Basis == control.BasisOldConnections:
+		return "old connections to {port} work, but no new one has been seen to"
+	case e.Basis == control.BasisSilentNode:
+		return "clients go to a node that this one cannot hear"
+	case e.Basis == control.BasisCutOff:
+		return "this node is cut off"
+	case e.Basis == control.BasisShadow:
+		return "shadow mode"
+	default:
+		return "the active node is not known yet"
+	}
+}
+
+// lacksProbes reports that a service has an active node, and that only the evidence from probes or clients is missing.
+func lacksProbes(basis control.Basis) bool {
+	switch basis {
+	case control.BasisProbesUnanswered, control.BasisNoProber, control.BasisNoDatagram, control.BasisOldConnections:
+		return true
+	default:
+		return false
+	}
+}
+
+// describeCause says what a node has observed of its failing clients, after a separator. It returns "" for an unknown cause.
+func describeCause(cause alarm.Cause, separator string) string {
+	switch cause {
+	case alarm.CauseHostFirewall:
+		return separator + "their packets arrive and the listener is there, but the host does not let them in"
+	case alarm.CauseNoListener:
+		return separator + "nothing listens there"
+	case alarm.CauseNoReturn:
+		return separator + "answers leave, and nothing comes back"
+	case alarm.CauseUnanswered:
+		return separator + "their datagrams reach no socket, or get no answer from the VIP"
+	default:
+		return ""
+	}
+}
