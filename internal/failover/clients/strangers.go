@@ -19,6 +19,7 @@ type portLoss struct {
 	busyAt time.Time // Connections last worked here then, while at least busyClients did at the VIP's lost ports.
 
 	knownFilter bool // A filter was known to cause it.
+	sharesFlows bool // This node saw only a share of the attempts, which may be too few to form a stream.
 	searching   bool // Another attempt had just failed.
 	// The port's connections were all opened in spite of the loss, because it came with the service to a node that had none.
 	followedService bool
@@ -52,7 +53,7 @@ func (w *Watch) trackLosses(in *Situation, now time.Time) {
 			case p.loss.since.IsZero():
 				p.beginLoss(portLoss{
 					since: now, knownFilter: trustsFilter && loss.Filter.concerns(key), searching: in.Searching,
-					followedService: in.Searching && !in.Returned && !in.Settled,
+					followedService: in.Searching && !in.Returned && !in.Settled, sharesFlows: in.SharesFlows,
 				})
 			}
 		}
@@ -150,7 +151,7 @@ func (w *Watch) contradictionBy(v *vip, key clientwatch.Port, p *port, pathProbe
 	soon := p.loss.since.Add(streamPause)
 	later := p.loss.since.Add(timing.ClientRetry + timing.ClientFailure)
 	single := later
-	if v.terminalsAtLostPorts() > busyClients {
+	if v.terminalsAtLostPorts() > busyClients && !p.loss.sharesFlows {
 		single = atOnce
 	}
 
