@@ -12,6 +12,9 @@ import (
 // Interval is how often each watched VIP gets a Report.
 const Interval = 100 * time.Millisecond
 
+// LookInterval takes the place of Interval in the mode Look.
+const LookInterval = time.Second
+
 // Port is a TCP or UDP port of a VIP.
 type Port struct {
 	Number uint16 // 0 stands for all ports of both protocols that a Request does not list
@@ -29,6 +32,11 @@ const (
 	// Retained is for a node that has withdrawn the VIP and keeps its connections (keep_connections). It is like Packets, but
 	// the clients' packets come through the tunnel, and a report has neither Before nor Connections.
 	Retained
+	// Look is a cheap watch that may stay on for ever. It counts a small sample of a busy port's clients, and all of a quiet
+	// port's. After the first report, a VIP gets one only while it has clients, once more when they have gone, when a
+	// Listener changes, and every few seconds while service probes arrive.
+	// A report has neither Before nor Connections, and path probes are not seen.
+	Look
 )
 
 // Request says how to watch a VIP. A change of it starts the watch again.
@@ -74,13 +82,17 @@ const (
 
 // PortReport counts clients only: no probe of rhid, and nothing that this host sends to itself.
 //
-// An answer is due at a UDP port that is in Request.AnswersDue, or that has answered in any watch since Run began.
-// Any other UDP port is one-way. A datagram arrives there if it passes this host's firewall to a socket, to DNAT or to IPVS.
+// An answer is due at a UDP port that is in Request.AnswersDue, or that has answered in any watch since Run began,
+// from whatever address. Any other UDP port is one-way. A datagram arrives there if it passes this host's firewall
+// to a socket, to DNAT or to IPVS.
 type PortReport struct {
 	Completed int // handshakes that have completed, UDP requests that were answered, or datagrams that have arrived at a one-way port
 	Failed    int // SYNs, repeated ones too, that have led to no connection in time, or datagrams without a due answer or arrival
 	Refused   int // attempts that the host has answered with a reset or an ICMP error; not part of Failed
 	Repeated  int // the part of Failed whose SYN was a retransmission, and so no new attempt
+	// Misaddressed is the part of Failed that this host has answered from another address than the VIP, as a UDP server
+	// on the wildcard address does. Clients discard such an answer.
+	Misaddressed int
 
 	// These are distinct TCP connections that were seen in the last two seconds, so they do not add up over reports.
 	Working int // the server has sent data, and the client has acknowledged it
@@ -96,6 +108,10 @@ type PortReport struct {
 	// Ignored means that this host has sent no answer at all to a failed SYN, or to a stalled connection's data.
 	// That is the sign of this host's firewall: a packet that was lost on the way would not have been seen at all.
 	Ignored bool
+
+	// Connected means that a TCP port has a client's established connection. It is set only beside Failed or Refused,
+	// and may be some seconds old.
+	Connected bool
 
 	Listener  Listener
 	QueueFull bool // the listener's accept queue is full

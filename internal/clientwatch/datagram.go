@@ -45,7 +45,25 @@ func (f *flow) datagram(dir direction, now time.Time) {
 		f.attemptAt = now
 		f.deadline = now.Add(clientTimeout)
 		f.delivery = onLink
+		f.datagrams = 1
+		f.misaddressed = false
+	case dir == toServer:
+		f.datagrams++
 	}
+}
+
+// noteMisaddressed records an answer from another address, which shows that an answer is due. The attempt
+// fails only when its time is up, because the client may have asked both addresses from one socket.
+func (f *flow) noteMisaddressed() {
+	f.noteAnswer()
+	f.misaddressed = true
+}
+
+// isInsistent reports a client that has sent many datagrams, none of which was answered. One such client can exceed
+// the whole budget of a look. Its attempt outlasts the loss of packets, because otherwise it would never be judged.
+func (f *flow) isInsistent() bool {
+	const many = 16
+	return f.vip.mode == Look && f.isPending() && f.datagrams >= many
 }
 
 func (f *flow) noteAnswer() {

@@ -19,6 +19,7 @@ import (
 const (
 	maxCover4, maxCover6 = 24, 6 // prefixes
 	maxRuleInstructions  = 300
+	maxUDPPorts          = 16
 )
 
 // maxSnap is the most that the filter copies: an ICMPv6 error, up to the ports that it quotes.
@@ -52,6 +53,9 @@ type filter struct {
 	sampling sampling
 	salt     uint32
 	tunnel   int // interface index, or 0
+
+	udpPorts     []uint16 // Datagrams that leave from these ports are copied whatever their source address is.
+	noPathProbes bool     // Those of thousands of VIPs would use up a small budget.
 }
 
 func (f *filter) direction(frame capture.Frame) direction {
@@ -71,6 +75,19 @@ func cover(vips vipTable) []netip.Prefix {
 	all := slices.SortedFunc(maps.Keys(vips.byPrefix), func(a, b netip.Prefix) int { return a.Addr().Compare(b.Addr()) })
 	v4 := slices.DeleteFunc(slices.Clone(all), func(p netip.Prefix) bool { return p.Addr().Is6() })
 	return slices.Concat(shorten(v4, maxCover4), shorten(all[len(v4):], maxCover6))
+}
+
+// listedUDPPorts returns the UDP ports that any of the VIPs lists, in ascending order.
+func listedUDPPorts(vips []*vip) []uint16 {
+	numbers := map[uint16]bool{}
+	for _, v := range vips {
+		for port := range v.ports {
+			if port.UDP {
+				numbers[port.Number] = true
+			}
+		}
+	}
+	return slices.Sorted(maps.Keys(numbers))
 }
 
 // shorten aggregates sorted prefixes until at most limit remain.
@@ -206,6 +223,9 @@ func (f *filter) family(l ipLayout) capture.Pattern {
 			covered = append(covered, within(prefix).Then())
 		}
 	}
+	if len(f.udpPorts) > 0 {
+		covered = append(covered, f.answerFromAnyAddress())
+	}
 	program := slices.Concat(
 		capture.Pattern{header, bpf.LoadAbsolute{Off: l.protocolAt, Size: 1}, store(memProtocol)},
 		rejection.Pass(2*l.size+capture.ICMPHeader+4),
@@ -225,6 +245,21 @@ func (f *filter) family(l ipLayout) capture.Pattern {
 	return append(program, f.sampling.rest.program()...)
 }
 
+// answerFromAnyAddress lets a datagram go on that leaves from a listed UDP port, and drops any other that leaves.
+// If there are too many ports to compare, all go on, and the pacer thins them out.
+func (f *filter) answerFromAnyAddress() capture.Pattern {
+	leaves := slices.Concat(equals(1, load(memReply)), equals(unix.IPPROTO_UDP, load(memProtocol)))
+	if len(f.udpPorts) > maxUDPPorts {
+		return leaves.Then()
+	}
+	body := capture.Pattern{bpf.LoadIndirect{Size: 2}}
+	for i, number := range f.udpPorts {
+		pastTheDrop := uint8(len(f.udpPorts) - i) //nolint:gosec // at most maxUDPPorts
+		body = append(body, bpf.JumpIf{Cond: bpf.JumpEqual, Val: uint32(number), SkipTrue: pastTheDrop})
+	}
+	return leaves.Then(append(body, bpf.RetConstant{})...)
+}
+
 // transport stores the port, the phase, the size of the headers and the hash.
 func (f *filter) transport() capture.Pattern {
 	snap := func(size uint32) capture.Pattern {
@@ -240,7 +275,12 @@ func (f *filter) transport() capture.Pattern {
 	other.Must(bpf.JumpNotEqual, unix.IPPROTO_UDP)
 	tcp := slices.Concat(snap(capture.TCPHeader), opens.Then(set(memPhase, uint32(opening))...))
 	udp := capture.Pattern{load(memPort), bpf.ALUOpConstant{Op: bpf.ALUOpOr, Val: portWord(Port{UDP: true})}, store(memPort)}
-	udp = append(udp, pathProbeHeader().Then(snap(capture.UDPHeader+probemark.PathProbeMarkSize)...)...)
+	udp = append(udp, equals(0, load(memReply)).Then(set(memPhase, uint32(opening))...)...)
+	if f.noPathProbes {
+		udp = append(udp, pathProbeHeader().Pass(0)...)
+	} else {
+		udp = append(udp, pathProbeHeader().Then(snap(capture.UDPHeader+probemark.PathProbeMarkSize)...)...)
+	}
 	multiply := bpf.ALUOpConstant{Op: bpf.ALUOpMul, Val: hashFactor}
 	return slices.Concat(
 		set(memPhase, uint32(established)), snap(capture.UDPHeader),

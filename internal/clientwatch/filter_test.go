@@ -91,7 +91,9 @@ func largestFilter() filter {
 		demands[class{prefix, web, opening}] = demand{rate: 1000}
 		demands[class{prefix, Port{}, established}] = demand{rate: 500}
 	}
-	return filter{cover: cover(table), sampling: allot(demands, table, packetBudget), salt: 0x9e3779b9, tunnel: 9}
+	return filter{
+		cover: cover(table), sampling: allot(demands, table, packetBudget), salt: 0x9e3779b9, tunnel: 9, udpPorts: make([]uint16, maxUDPPorts),
+	}
 }
 
 // link is what the kernel knows about a packet.
@@ -129,7 +131,7 @@ func run(t *testing.T, f filter, on link, p capture.Packet) int {
 }
 
 func TestFilterCopiesHeadersOfWatchedVIPs(t *testing.T) {
-	f := filter{cover: cover(tableOf(nil, vip4, netip.MustParsePrefix("2001:db8::/60"))), tunnel: 9}
+	f := filter{cover: cover(tableOf(nil, vip4, netip.MustParsePrefix("2001:db8::/60"))), tunnel: 9, udpPorts: []uint16{53, 123}}
 	packet := func(protocol byte, from, to string) capture.Packet {
 		return capture.Packet{
 			Protocol: protocol, Src: netip.MustParseAddrPort(from), Dst: netip.MustParseAddrPort(to), Length: 500, Data: make([]byte, 500),
@@ -162,6 +164,10 @@ func TestFilterCopiesHeadersOfWatchedVIPs(t *testing.T) {
 		"echo":                  {arriving, packet(unix.IPPROTO_ICMP, "10.0.0.2:0", "192.0.2.1:0"), 28},
 		"this host's rejection": {leaving, rejection, 52},
 		"another's rejection":   {arriving, rejection, 0},
+		"answer from the host":  {leaving, packet(unix.IPPROTO_UDP, "10.0.0.1:53", "10.0.0.2:4000"), 28},
+		"the same, last port":   {leaving, packet(unix.IPPROTO_UDP, "[fd00::1]:123", "[fd00::2]:4000"), 48},
+		"the host's own query":  {leaving, packet(unix.IPPROTO_UDP, "10.0.0.1:4000", "10.0.0.2:53"), 0},
+		"request to the host":   {arriving, packet(unix.IPPROTO_UDP, "10.0.0.2:53", "10.0.0.1:53"), 0},
 	} {
 		if got := run(t, f, c.on, c.packet); got != c.want {
 			t.Errorf("%s: %d bytes, want %d", name, got, c.want)
@@ -196,6 +202,8 @@ func TestFilterSamplesAsTheTrackerExpects(t *testing.T) {
 			p.Src = server
 			p.Dst = client
 			on = leaving
+		} else if p.Protocol == unix.IPPROTO_UDP {
+			ph = opening
 		}
 		want := f.sampling.levels(server.Addr(), Port{server.Port(), p.Protocol == unix.IPPROTO_UDP}).visible(sampleHash(client, f.salt))[ph]
 		if got := run(t, f, on, p) > 0; got != want {

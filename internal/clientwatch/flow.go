@@ -59,6 +59,9 @@ type flow struct {
 	delivery  delivery // of a UDP attempt
 	heard     bool     // see Report.Heard
 
+	datagrams    int  // that the client has sent during a UDP attempt
+	misaddressed bool // a UDP attempt was answered from another address
+
 	up           stream    // from the client
 	down         stream    // to the client
 	workedAt     time.Time // when the client last acknowledged new data
@@ -349,6 +352,9 @@ func (f *flow) fail() {
 		f.counts().Failed++
 		if f.isRetry {
 			f.counts().Repeated++
+		}
+		if f.misaddressed {
+			f.counts().Misaddressed++
 		}
 		if !f.udp && f.attempt == requested && !f.down.hasAcked {
 			f.noteIgnored()

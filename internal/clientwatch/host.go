@@ -12,16 +12,17 @@ import (
 )
 
 const (
-	restRatio   = 50 // after reading a large kernel table, rest this many times as long as that took
-	maxRest     = 10 * time.Second
-	maxSearched = 20_000 // a search ends after so many connections, and then assumes that every VIP has some
+	restRatio      = 50 // after reading a large kernel table, rest this many times as long as that took
+	maxRest        = 10 * time.Second
+	directInterval = 5 * time.Second
+	maxSearched    = 20_000 // a search ends after so many connections, and then assumes that every VIP has some
 )
 
 // host reads the kernel's tables.
 type host struct {
 	log *slog.Logger
 
-	nextConnections time.Time
+	nextConnections, nextConnected, nextDirect time.Time
 
 	listeners     listeners
 	listenersAt   time.Time
@@ -106,6 +107,19 @@ func (h *host) countEstablished(vips []*vip) {
 	if err != nil {
 		h.log.Debug("cannot tell how busy the VIPs' connections were", "error", err)
 	}
+}
+
+// renewDirect repeats markDirect now and then, because a look outlasts changes of IPVS and of the routes back to the clients.
+func (h *host) renewDirect(vips []*vip, now time.Time) {
+	if now.Before(h.nextDirect) {
+		return
+	}
+	h.nextDirect = now.Add(directInterval)
+	services, _ := sockets.VirtualServices() //nolint:errcheck // without the list, no VIP is known to be direct
+	for _, v := range vips {
+		v.direct = false
+	}
+	markDirect(vips, services)
 }
 
 // markDirect marks the VIPs whose replies bypass this host, because IPVS routes them directly.

@@ -253,7 +253,9 @@ func (r *rig) expect(vip netip.Prefix, port Port, want PortReport) Report {
 			got.Working >= want.Working && got.Stalled >= want.Stalled && got.Waiting >= want.Waiting && got.QueueFull == want.QueueFull &&
 			got.Unacknowledged >= want.Unacknowledged && got.Unanswered >= want.Unanswered
 	})
-	if got := report.Ports[port]; got != want || !report.Packets {
+	got := report.Ports[port]
+	got.Connected = got.Connected && want.Connected // It may be some seconds old, so only a test that asks for it gets it.
+	if got != want || !report.Packets {
 		r.t.Errorf("%s %v: %+v, packets %t; want %+v", vip, port, got, report.Packets, want)
 	}
 	return report

@@ -10,11 +10,9 @@ import (
 )
 
 const (
-	packetBudget = 4000 // packets a second that the filter should accept
+	packetBudget = 4000 // see effort
 	pacePeriod   = time.Second
 	maxLevel     = 24
-	// overrunHold is how long the sample does not grow after packets were missed. Each overrun voids the attempts under way.
-	overrunHold = 5 * time.Second
 	// maxRelief is by how many levels the sample may grow in one period, because an empty sample says little about the load.
 	maxRelief = 3
 	// maxStrangers is how many addresses are counted one by one that the filter covers although they are no VIPs.
@@ -24,12 +22,12 @@ const (
 )
 
 // phase divides a port's packets into two kinds that are sampled separately. A SYN flood then hides no established
-// connection, and bulk transfers hide no failing SYN.
+// connection, bulk transfers hide no failing SYN, and a flood of datagrams does not hide that no answer leaves.
 type phase uint8
 
 const (
-	opening     phase = iota // segments with SYN or RST
-	established              // everything else, UDP too
+	opening     phase = iota // segments with SYN or RST, and datagrams to the server
+	established              // everything else
 )
 
 // levels say for each phase that one flow in 2^level is sampled. A higher level samples a subset of a lower one's flows.
@@ -81,6 +79,7 @@ type class struct {
 
 // pacer divides the packet budget fairly, so that only busy ports are sampled.
 type pacer struct {
+	effort    effort
 	since     time.Time
 	counts    map[class]int
 	total     int
@@ -89,10 +88,12 @@ type pacer struct {
 	holdUntil time.Time
 }
 
-func newPacer(now time.Time) *pacer { return &pacer{since: now, counts: map[class]int{}} }
+func newPacer(e effort, now time.Time) *pacer {
+	return &pacer{effort: e, since: now, counts: map[class]int{}}
+}
 
 func (p *pacer) restart(now time.Time) {
-	*p = pacer{since: now, counts: map[class]int{}, holdUntil: p.holdUntil}
+	*p = pacer{effort: p.effort, since: now, counts: map[class]int{}, holdUntil: p.holdUntil}
 }
 
 func (p *pacer) add(c class) {
@@ -114,7 +115,7 @@ func (p *pacer) addStranger(address netip.Addr, ph phase) {
 }
 
 func (p *pacer) due(now time.Time) bool {
-	return p.overrun || p.total > packetBudget || now.Sub(p.since) >= pacePeriod
+	return p.overrun || p.total > p.effort.packetBudget || now.Sub(p.since) >= pacePeriod
 }
 
 // demand is the estimated load of a class without sampling.
@@ -134,11 +135,11 @@ func (d demand) level(limit float64) uint8 {
 
 // next ends the period, and returns the sampling for the following one.
 func (p *pacer) next(current sampling, vips vipTable, now time.Time) sampling {
-	seconds := max(now.Sub(p.since), pollInterval).Seconds()
-	budget := float64(packetBudget)
+	seconds := max(now.Sub(p.since), p.effort.poll).Seconds()
+	budget := float64(p.effort.packetBudget)
 	if p.overrun { // large packets fill the socket's buffer at a lower rate
 		budget = min(budget, max(float64(p.total)/seconds/2, budget/16))
-		p.holdUntil = now.Add(overrunHold)
+		p.holdUntil = now.Add(p.effort.overrunHold)
 	}
 	relief := uint8(maxRelief)
 	if now.Before(p.holdUntil) || now.Sub(p.since) < pacePeriod {

@@ -22,6 +22,7 @@ const (
 // tap feeds a tracker from a packet socket, and keeps the socket's filter in step with the VIPs and the load.
 type tap struct {
 	log    *slog.Logger
+	effort effort
 	vips   []*vip
 	socket *capture.Socket // nil without VIPs, or while blind
 	blind  string          // why the socket cannot be used; empty if it can
@@ -31,6 +32,7 @@ type tap struct {
 	tracker    *tracker
 	pacer      *pacer
 	filter     filter
+	drainedAt  time.Time
 }
 
 // watch replaces the VIPs.
@@ -46,6 +48,7 @@ func (t *tap) watch(vips []*vip, now time.Time) {
 		table := newVIPTable(vips)
 		t.tracker.watch(table)
 		t.filter.cover = cover(table)
+		t.filter.udpPorts = listedUDPPorts(vips)
 		t.fail(cmp.Or(err, t.refilter(t.filter.sampling)), now)
 	}
 }
@@ -56,7 +59,7 @@ func (t *tap) open(now time.Time) {
 	}
 	table := newVIPTable(t.vips)
 	salt := rand.Uint32()
-	t.filter = filter{cover: cover(table), salt: salt, tunnel: tunnelIndex()}
+	t.filter = filter{cover: cover(table), udpPorts: listedUDPPorts(t.vips), noPathProbes: t.effort.look, salt: salt, tunnel: tunnelIndex()}
 	socket, err := capture.Open(0, maxSnap, maxQueued, t.filter.program())
 	if err != nil {
 		t.fail(err, now)
@@ -64,17 +67,32 @@ func (t *tap) open(now time.Time) {
 	}
 	t.socket = socket
 	t.deliveries = openDeliveries(t.log, &t.filter)
+	if err := t.limitBuffers(); err != nil {
+		t.fail(err, now)
+		return
+	}
 	t.blind = ""
-	t.pacer = newPacer(now)
+	t.pacer = newPacer(t.effort, now)
 	t.tracker = newTracker(table, salt, t.pacer)
 	for _, v := range t.vips {
 		v.gaplessSince = now
 	}
 }
 
+func (t *tap) limitBuffers() error {
+	if t.effort.buffer == 0 {
+		return nil
+	}
+	err := t.socket.ResizeBuffer(t.effort.buffer)
+	for _, socket := range t.deliveries.raw {
+		err = errors.Join(err, socket.ResizeBuffer(t.effort.buffer))
+	}
+	return err
+}
+
 // Test opens a packet socket that matches nothing, and says why the kernel refuses it; "" if it does not.
 func (w *Watcher) Test() string {
-	t := tap{log: w.log}
+	t := tap{log: w.log, effort: closeWatch()}
 	t.open(time.Now())
 	t.close()
 	return t.blind
@@ -162,6 +180,8 @@ func (t *tap) refilter(sampling sampling) error {
 }
 
 func (t *tap) drain() error {
+	previous := t.drainedAt
+	t.drainedAt = time.Now()
 	delivered, err := t.deliveries.read() // These are read first, so that the links' copies of all of them are queued.
 	if err != nil {
 		return err
@@ -183,6 +203,9 @@ func (t *tap) drain() error {
 	drops, err := t.socket.Drops()
 	if drops > 0 || read == maxRead {
 		t.pacer.overrun = true
+		if t.effort.look { // Its reports are so far apart that few attempts would last until the next one.
+			t.tracker.judgeAttempts(previous)
+		}
 		t.tracker.missed(time.Now())
 	}
 	return err
@@ -194,6 +217,8 @@ func (t *tap) count(now time.Time) {
 		t.tracker.count(now)
 	}
 }
+
+func (t *tap) hasFlows() bool { return t.socket != nil && len(t.tracker.flows) > 0 }
 
 // tunnelIndex returns the tunnel's interface index, or 0 without a tunnel.
 // It uses an ioctl, because package net would list every interface.

@@ -2,6 +2,7 @@ package clientwatch
 
 import (
 	"hash/maphash"
+	"maps"
 	"net/netip"
 	"time"
 
@@ -29,12 +30,13 @@ type tracker struct {
 	pacer    *pacer
 	seed     maphash.Seed
 	flows    map[uint64]*flow // by a keyed hash, so that no client's address is kept
+	asked    map[uint64]*flow // the recent attempts at listed UDP ports, by portKey
 
 	oneWay []capture.Datagram // the attempts at one-way ports since the last call of noteDeliveries
 }
 
 func newTracker(vips vipTable, salt uint32, pacer *pacer) *tracker {
-	return &tracker{vips: vips, salt: salt, pacer: pacer, seed: maphash.MakeSeed(), flows: map[uint64]*flow{}}
+	return &tracker{vips: vips, salt: salt, pacer: pacer, seed: maphash.MakeSeed(), flows: map[uint64]*flow{}, asked: map[uint64]*flow{}}
 }
 
 // watch replaces the VIPs, and forgets the flows of those that have ended or restarted.
@@ -53,7 +55,7 @@ func (t *tracker) resample(next sampling, now time.Time) {
 	for key, f := range t.flows {
 		visible := next.levels(f.server.Addr(), Port{Number: f.server.Port(), UDP: f.udp}).visible(f.hash)
 		connectionAffected := visible[established] != f.visible[established]
-		attemptAffected := f.attempt != settled && visible != f.visible
+		attemptAffected := f.attempt != settled && visible != f.visible && !f.isInsistent()
 		if connectionAffected || attemptAffected {
 			delete(t.flows, key)
 		}
@@ -71,11 +73,19 @@ func (t *tracker) resample(next sampling, now time.Time) {
 	t.sampling = next
 }
 
+// judgeAttempts counts the attempts that were overdue at a time up to which no packet was missed.
+func (t *tracker) judgeAttempts(at time.Time) {
+	for _, f := range t.flows {
+		f.settleOneWay(at)
+		f.expire(at)
+	}
+}
+
 // missed forgets every sign of failure after the capture has lost packets.
 // Any of those packets may have been an answer, or a VIP's only packet.
 func (t *tracker) missed(now time.Time) {
 	for key, f := range t.flows {
-		if f.attempt != settled {
+		if f.attempt != settled && !f.isInsistent() {
 			delete(t.flows, key)
 		}
 		f.endStall()
@@ -97,6 +107,25 @@ func (t *tracker) key(server, client netip.AddrPort, protocol byte) uint64 {
 	return maphash.Comparable(t.seed, ends{server: server.Addr().As16(), client: client.Addr().As16(), ports: ports})
 }
 
+// portKey is like key for a UDP flow, but leaves out the server's address.
+func (t *tracker) portKey(server, client netip.AddrPort) uint64 {
+	return t.key(netip.AddrPortFrom(netip.Addr{}, server.Port()), client, unix.IPPROTO_UDP)
+}
+
+// checkSource finds the attempt that an outgoing datagram answers from another address than the client has asked.
+func (t *tracker) checkSource(p *capture.Packet) {
+	if p.Protocol != unix.IPPROTO_UDP {
+		return
+	}
+	f := t.asked[t.portKey(p.Src, p.Dst)]
+	if f == nil || !f.isPending() || f.server == p.Src {
+		return
+	}
+	if own := t.flows[t.key(p.Src, p.Dst, p.Protocol)]; own == nil || own.attemptAt.IsZero() {
+		f.noteMisaddressed()
+	}
+}
+
 func (t *tracker) packet(p *capture.Packet, dir direction, now time.Time) {
 	server := p.Dst
 	client := p.Src
@@ -106,9 +135,10 @@ func (t *tracker) packet(p *capture.Packet, dir direction, now time.Time) {
 			t.rejected(&quoted)
 			return
 		}
+		t.checkSource(p)
 	}
 	v := t.vips.find(server.Addr())
-	ph := phaseOf(p)
+	ph := phaseOf(p, dir)
 	if v == nil {
 		t.pacer.addStranger(server.Addr(), ph)
 		return
@@ -141,7 +171,8 @@ func (t *tracker) clientPacket(p *capture.Packet, dir direction, id flowID, clie
 	if f == nil {
 		id.hash = sampleHash(client, t.salt)
 		visible := t.sampling.levels(id.server.Addr(), Port{Number: id.server.Port(), UDP: id.udp}).visible(id.hash)
-		if !visible[phaseOf(p)] || len(t.flows) >= maxFlows || !startsFlow(p, dir) {
+		hidesAnswers := id.udp && !visible[established]
+		if !visible[phaseOf(p, dir)] || hidesAnswers || len(t.flows) >= maxFlows || !startsFlow(p, dir) {
 			return
 		}
 		f = &flow{flowID: id, visible: visible}
@@ -150,7 +181,13 @@ func (t *tracker) clientPacket(p *capture.Packet, dir direction, id flowID, clie
 	}
 	wasPending := f.isPending()
 	f.packet(p, dir, now)
-	if f.udp && !wasPending && f.isPending() && f.isOneWay() {
+	if !f.udp || wasPending || !f.isPending() {
+		return
+	}
+	if id.port.Number != 0 {
+		t.asked[t.portKey(id.server, client)] = f
+	}
+	if f.isOneWay() {
 		t.follow(f, capture.Datagram{Src: client, Dst: id.server})
 	}
 }
@@ -181,8 +218,9 @@ func (t *tracker) noteDeliveries(delivered []capture.Datagram, isPassedOn func(c
 	t.oneWay = nil
 }
 
-func phaseOf(p *capture.Packet) phase {
-	if p.Flags&(capture.SYN|capture.RST) != 0 {
+func phaseOf(p *capture.Packet, dir direction) phase {
+	isRequest := p.Protocol == unix.IPPROTO_UDP && dir != toClient
+	if isRequest || p.Flags&(capture.SYN|capture.RST) != 0 {
 		return opening
 	}
 	return established
@@ -225,6 +263,7 @@ func (t *tracker) count(now time.Time) {
 			delete(t.flows, key)
 		}
 	}
+	maps.DeleteFunc(t.asked, func(_ uint64, f *flow) bool { return !f.isPending() || now.After(f.deadline) })
 	// An empty sample does not show that nothing arrives: one large flow and the probes may all be outside it.
 	for _, r := range t.sampling.rules {
 		if v := t.vips.byPrefix[r.prefix]; v != nil && v.reached {

@@ -29,7 +29,7 @@ type replay struct {
 
 func newReplay(ports ...Port) *replay {
 	table := tableOf(ports, vip4)
-	return &replay{tracker: newTracker(table, 7, newPacer(epoch)), vip: table.byPrefix[vip4], now: epoch, copies: 1}
+	return &replay{tracker: newTracker(table, 7, newPacer(closeWatch(), epoch)), vip: table.byPrefix[vip4], now: epoch, copies: 1}
 }
 
 // advance makes the reports that are due by a time.
@@ -53,7 +53,7 @@ func (r *replay) send(at time.Time, dir direction, client netip.AddrPort, port P
 	if dir == toClient {
 		p.Src, p.Dst = p.Dst, p.Src
 	}
-	if r.tracker.sampling.levels(vip4.Addr(), port).visible(sampleHash(client, r.tracker.salt))[phaseOf(&p)] {
+	if r.tracker.sampling.levels(vip4.Addr(), port).visible(sampleHash(client, r.tracker.salt))[phaseOf(&p, dir)] {
 		for i := range r.copies {
 			r.tracker.packet(&p, dir, at.Add(time.Duration(i)*time.Microsecond))
 		}
@@ -444,7 +444,7 @@ func FuzzTracker(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
 		table := tableOf([]Port{web, {80, true}}, vip4, vip6)
-		tracker := newTracker(table, 7, newPacer(epoch))
+		tracker := newTracker(table, 7, newPacer(closeWatch(), epoch))
 		now := epoch
 		packets := 0
 		for ; len(b) > 2; packets++ {

@@ -13,10 +13,7 @@ import (
 	"rhid/internal/sys/sockets"
 )
 
-const (
-	pollInterval    = Interval / 4
-	socketsInterval = time.Second
-)
+const socketsInterval = time.Second
 
 // Watcher reports on the clients of the VIPs that it is asked to watch. It has no socket
 // and no timer while it watches no VIP. It is safe for concurrent use.
@@ -65,30 +62,43 @@ func (w *Watcher) Collect() Reports {
 // Run watches until ctx ends, in the network namespace of its thread. If the kernel refuses
 // the capture, the reports say so, and Run goes on.
 func (w *Watcher) Run(ctx context.Context) error {
-	var s *session
 	answering := answeringPorts{}
+	sessions := []*session{newSession(w.log, closeWatch(), answering), newSession(w.log, lightLook(), answering)}
 	for {
-		var due <-chan time.Time
-		if s != nil {
-			due = time.After(time.Until(s.due()))
-		}
 		select {
 		case <-ctx.Done():
-			if s != nil {
+			for _, s := range sessions {
 				s.tap.close()
 			}
 			return nil
 		case <-w.wake:
-		case <-due:
+		case <-nextStep(sessions):
 		}
-		if s == nil {
-			s = newSession(w.log, answering)
-		}
-		w.publish(s.step(w.takeRequests()))
-		if len(s.vips) == 0 {
-			s = nil
+		requests := w.takeRequests()
+		for i, s := range sessions {
+			if len(s.vips)+len(requests) == 0 {
+				continue
+			}
+			w.publish(s.step(requests))
+			if len(s.vips) == 0 { // The next watch begins without what this one has cached.
+				sessions[i] = newSession(w.log, s.effort, answering)
+			}
 		}
 	}
+}
+
+// nextStep receives a value when a session has work to do. It is nil while no VIP is watched.
+func nextStep(sessions []*session) <-chan time.Time {
+	var times []time.Time
+	for _, s := range sessions {
+		if len(s.vips) > 0 {
+			times = append(times, s.due())
+		}
+	}
+	if len(times) == 0 {
+		return nil
+	}
+	return time.After(time.Until(slices.MinFunc(times, time.Time.Compare)))
 }
 
 func (w *Watcher) takeRequests() map[netip.Prefix]Request {
@@ -132,6 +142,8 @@ func (r Report) including(earlier Report) Report {
 		sum.Failed += before.Failed
 		sum.Refused += before.Refused
 		sum.Repeated += before.Repeated
+		sum.Misaddressed += before.Misaddressed
+		sum.Connected = sum.Connected || before.Connected
 		sum.Ignored = sum.Ignored || before.Ignored
 		r.Ports[port] = sum
 	}
@@ -158,6 +170,11 @@ type vip struct {
 	listenersAt  time.Time // when its ports' listeners were listed
 	direct       bool      // the replies bypass this host
 	gaplessSince time.Time // since when no packet of its sampled connections has been missed
+
+	connectedPorts      map[Port]bool // those that have a client's socket
+	passesOnConnections bool          // DNAT or IPVS has a client's connection
+
+	lastLook lastLook
 }
 
 func newVIP(prefix netip.Prefix, request Request, now time.Time) *vip {
@@ -191,6 +208,11 @@ func (v *vip) noteSender(port Port, sender Senders) {
 	v.senders[port] |= sender
 }
 
+// withoutCounts returns what carries over to the next report.
+func (r PortReport) withoutCounts() PortReport {
+	return PortReport{Listener: r.Listener, QueueFull: r.QueueFull, Sampled: r.Sampled}
+}
+
 // report returns the next report, and resets the counts.
 func (v *vip) report() Report {
 	report := Report{
@@ -202,7 +224,7 @@ func (v *vip) report() Report {
 	v.heard = 0
 	for port, counts := range v.ports {
 		report.Ports[port] = *counts
-		*counts = PortReport{Listener: counts.Listener, QueueFull: counts.QueueFull, Sampled: counts.Sampled}
+		*counts = counts.withoutCounts()
 	}
 	v.packets = false
 	v.fresh = false
@@ -237,8 +259,9 @@ func (t vipTable) find(address netip.Addr) *vip {
 	return nil
 }
 
-// session is the state of Run while some VIP is watched.
+// session watches either the VIPs in the mode Look, or those in all other modes.
 type session struct {
+	effort            effort
 	vips              map[netip.Prefix]*vip
 	captured, passive []*vip // passive has those in the mode Sockets
 	tap               *tap
@@ -248,8 +271,10 @@ type session struct {
 	nextPoll, nextReport, nextPassive time.Time
 }
 
-func newSession(log *slog.Logger, answering answeringPorts) *session {
-	return &session{vips: map[netip.Prefix]*vip{}, tap: &tap{log: log}, host: host{log: log}, answering: answering}
+func newSession(log *slog.Logger, e effort, answering answeringPorts) *session {
+	return &session{
+		effort: e, vips: map[netip.Prefix]*vip{}, tap: &tap{log: log, effort: e}, host: host{log: log}, answering: answering,
+	}
 }
 
 func (s *session) due() time.Time {
@@ -268,17 +293,17 @@ func (s *session) step(requests map[netip.Prefix]Request) Reports {
 	var due []*vip
 	if len(s.captured) > 0 && !now.Before(s.nextPoll) {
 		s.tap.poll(now)
-		s.nextPoll = now.Add(pollInterval)
-		if now.Add(pollInterval / 2).After(s.nextReport) {
-			s.nextReport = s.nextReport.Add(Interval)
+		s.nextPoll = now.Add(s.effort.poll)
+		if now.Add(s.effort.poll / 2).After(s.nextReport) {
+			s.nextReport = s.nextReport.Add(s.effort.report)
 			if s.nextReport.Before(now) {
-				s.nextReport = now.Add(Interval)
+				s.nextReport = now.Add(s.effort.report)
 			}
-			s.readConnections(now)
-			s.tap.count(now)
+			s.count(now)
 			due = slices.Clone(s.captured)
 		}
 	}
+	s.host.findConnected(due, now)
 	passiveDue := !now.Before(s.nextPassive)
 	if passiveDue {
 		s.nextPassive = now.Add(socketsInterval)
@@ -289,8 +314,11 @@ func (s *session) step(requests map[netip.Prefix]Request) Reports {
 		}
 	}
 	s.host.findListeners(due, now)
-	reports := make(Reports, len(due))
+	reports := Reports{}
 	for _, v := range due {
+		if v.mode == Look && !v.hasNews(s.tap.blind, now) {
+			continue
+		}
 		report := v.report()
 		if v.mode >= Packets {
 			report.Blind = s.tap.blind
@@ -298,6 +326,16 @@ func (s *session) step(requests map[netip.Prefix]Request) Reports {
 		reports[v.prefix] = report
 	}
 	return reports
+}
+
+// count completes the next reports of the captured VIPs.
+func (s *session) count(now time.Time) {
+	if !s.effort.look {
+		s.readConnections(now)
+	} else if s.tap.hasFlows() {
+		s.host.renewDirect(s.captured, now)
+	}
+	s.tap.count(now)
 }
 
 // readConnections reads the kernel's tables for the VIPs in the mode Packets. A retention can last for a day,
@@ -317,12 +355,14 @@ func (s *session) readConnections(now time.Time) {
 
 func (s *session) apply(requests map[netip.Prefix]Request, now time.Time) {
 	if len(s.captured) == 0 {
-		s.nextPoll = now.Add(pollInterval)
-		s.nextReport = now.Add(Interval)
+		s.nextPoll = now.Add(s.effort.poll)
+		s.nextReport = now.Add(s.effort.report)
 	}
 	for prefix, request := range requests {
 		delete(s.vips, prefix)
-		if request.Mode != Off && prefix.IsValid() {
+		isForSession := request.Mode != Off && (request.Mode == Look) == s.effort.look
+		if isForSession && prefix.IsValid() {
+			s.host.nextDirect = time.Time{}
 			v := newVIP(prefix, request, now)
 			v.answering = s.answering
 			v.listeners = &s.host.listeners

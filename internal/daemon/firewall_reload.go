@@ -18,6 +18,7 @@ func (c excusedClients) Collect() clientwatch.Reports {
 			if counts.Failed > 0 && c.firewallReloading() {
 				counts.Failed = 0
 				counts.Repeated = 0
+				counts.Misaddressed = 0
 				counts.Ignored = counts.Ignored && counts.Stalled > 0
 				report.Ports[port] = counts
 			}

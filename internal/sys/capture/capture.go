@@ -49,6 +49,9 @@ func Open(index, snap int, maxAge time.Duration, filter ...Pattern) (*Socket, er
 // Filter replaces the filter. Packets that the previous one accepted stay queued.
 func (s *Socket) Filter(patterns ...Pattern) error { return Attach(s.fd, patterns...) }
 
+// ResizeBuffer requests a receive buffer of another size in bytes; see SetBuffer.
+func (s *Socket) ResizeBuffer(size int) error { return resizeBuffer(s.fd, size) }
+
 // Close closes the socket. It must be called only once.
 func (s *Socket) Close() error { return os.NewSyscallError("close", unix.Close(s.fd)) }
 

@@ -44,6 +44,9 @@ func OpenUDP(family int, filter ...Pattern) (*UDPSocket, error) {
 // Filter replaces the filter. Datagrams that the previous one accepted stay queued.
 func (s *UDPSocket) Filter(patterns ...Pattern) error { return Attach(s.fd, patterns...) }
 
+// ResizeBuffer requests a receive buffer of another size in bytes; see SetBuffer.
+func (s *UDPSocket) ResizeBuffer(size int) error { return resizeBuffer(s.fd, size) }
+
 // Close closes the socket. It must be called only once.
 func (s *UDPSocket) Close() error { return os.NewSyscallError("close", unix.Close(s.fd)) }
 

@@ -76,8 +76,9 @@ func Attach(fd int, patterns ...Pattern) error {
 
 // SetBuffer requests a receive buffer of 2 MiB, which the kernel doubles. Without CAP_NET_ADMIN the
 // system's limit applies, and a busy host drops more.
-func SetBuffer(fd int) error {
-	const size = 2 << 20
+func SetBuffer(fd int) error { return resizeBuffer(fd, 2<<20) }
+
+func resizeBuffer(fd, size int) error {
 	if unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_RCVBUFFORCE, size) == nil {
 		return nil
 	}
