@@ -33,15 +33,25 @@ func newRootCmd(build Build) *cobra.Command {
 	root.SetVersionTemplate("{{.Version}}\n")
 	root.Flags().Bool("version", false, "show the version")
 	root.SetFlagErrorFunc(suggestFlag)
-	root.AddCommand(
-		newRunCmd(build.Version), newDNSCmd(), newStatusCmd(), newExplainCmd(), newChecksCmd(), newEventsCmd(), newAuditCmd(),
-		newInitCmd(), newRolloutCmd(), newRolloutAgentCmd(), newConfigCmd(), newDoctorCmd(build), newPlanCmd(), newKeysCmd(),
-		newDrainCmd(), newUndrainCmd(), newSwitchCmd(), newFreezeCmd(), newUnfreezeCmd(), newFailbackCmd(), newForgetPathsCmd(),
-		newReportCmd(), newProbeCmd(), newCleanupCmd(), newReloadCmd(), newConfirmCmd(), newDrillCmd(),
-		newImportCmd(),
-		newDemoCmd(), newVersionCmd(build), newGuardCmd(), newExecChecksCmd(), newManCmd(build.Version),
-	)
+	addGroup(root, "Find out what is happening:",
+		newStatusCmd(), newExplainCmd(), newDoctorCmd(build), newChecksCmd(), newEventsCmd(), newAuditCmd())
+	addGroup(root, "Move services:",
+		newDrainCmd(), newUndrainCmd(), newSwitchCmd(), newFailbackCmd(), newFreezeCmd(), newUnfreezeCmd(), newForgetPathsCmd())
+	addGroup(root, "Set up and change the configuration:",
+		newInitCmd(), newImportCmd(), newConfigCmd(), newRolloutCmd(), newReloadCmd(), newConfirmCmd(), newKeysCmd())
+	addGroup(root, "Test a failover:", newPlanCmd(), newDrillCmd(), newProbeCmd(), newDemoCmd())
+	addGroup(root, "Run on a host:", newRunCmd(build.Version), newDNSCmd(), newReportCmd(), newCleanupCmd())
+	root.AddCommand(newVersionCmd(build), newRolloutAgentCmd(), newGuardCmd(), newExecChecksCmd(), newManCmd(build.Version))
 	return root
+}
+
+// addGroup adds commands that the help lists together, under the title of their task.
+func addGroup(root *cobra.Command, title string, commands ...*cobra.Command) {
+	root.AddGroup(&cobra.Group{ID: title, Title: title})
+	for _, cmd := range commands {
+		cmd.GroupID = title
+		root.AddCommand(cmd)
+	}
 }
 
 func suggestFlag(cmd *cobra.Command, err error) error {
