@@ -62,6 +62,9 @@ func LinkAlarms(alarms []Alarm, self string) {
 
 // cause returns the index of an alarm's direct cause, or -1. An alarm of a drill is never the cause of a real alarm.
 func (f *causeFinder) cause(a *Alarm) int {
+	if i := f.lostAddressCause(a); i >= 0 {
+		return i
+	}
 	if i, decided := f.isolationCause(a); decided {
 		return i
 	}
@@ -104,6 +107,23 @@ func (f *causeFinder) related(r alarm.Relation, a, cause *Alarm) bool {
 	default:
 		return true
 	}
+}
+
+// HostNodeAddress is the What of the host alarm, and the code of doctor's finding, for a host that lacks its node's address.
+const HostNodeAddress = "node-address"
+
+// lostAddressCause returns the alarm that a host has lost its address, if a is about a peer or a router that the host
+// cannot reach. Otherwise it returns -1.
+func (f *causeFinder) lostAddressCause(a *Alarm) int {
+	switch a.Code {
+	case AlarmIsolated, AlarmNodeDead, AlarmNeighbourDown, AlarmBFDDown, AlarmForwarding, "udp-lost", "said-dead":
+		for _, i := range f.find(AlarmHost, "node "+cmp.Or(a.Node, f.self)) {
+			if f.alarms[i].What == HostNodeAddress {
+				return i
+			}
+		}
+	}
+	return -1
 }
 
 // isolationCause decides whether the alarm "isolated" is a cause or an effect. If the node is cut off, its isolation

@@ -18,6 +18,10 @@ func TestLeadingAlarms(t *testing.T) {
 			[]string{"node-dead|a||", "neighbour-down|tor||", "bfd-down|tor||", "isolated|b||", "cannot-serve|web@b||"},
 			[]string{"warning isolated b"},
 		},
+		"this host has lost its address": {
+			[]string{"node-dead|a||", "udp-lost|a||", "isolated|b||", "neighbour-down|tor||", "host|node-address||", "no-standby|web||a"},
+			[]string{"warning host node-address"},
+		},
 		"a peer has lost one router of two": {
 			[]string{"wanted-not-actual|10.255.0.1/32 bgp|a|", "neighbour-down|tor|a|"}, []string{"warning neighbour-down tor on a"},
 		},

@@ -232,11 +232,24 @@ func (s *Snapshot) clusterAlarms() []control.Alarm {
 		})
 	}
 	if s.View.Certainty == cluster.Isolated {
-		why := "several nodes are configured, but no peer is reachable"
-		if s.isCutOff() {
-			why = "this node is cut off from its peers and its routers, and cannot tell whether clients are served; check its uplink"
-		}
-		out = append(out, control.Alarm{Code: control.AlarmIsolated, What: s.Model.Self.Name, Since: s.View.Since, Detail: why})
+		out = append(out, s.isolationAlarm())
 	}
 	return out
+}
+
+// isolationAlarm returns the alarm of a node that reaches no peer. Its cause says whether the fault lies at this host.
+func (s *Snapshot) isolationAlarm() control.Alarm {
+	a := control.Alarm{
+		Code: control.AlarmIsolated, What: s.Model.Self.Name, Since: s.View.Since,
+		Detail: "several nodes are configured, but no peer is reachable",
+	}
+	if s.isCutOff() {
+		a.Cause = alarm.CauseCutOff
+		a.Detail = "this node is cut off from its peers and its routers, and cannot tell whether clients are served; check its uplink"
+	}
+	lostAddress := func(host control.Alarm) bool { return host.Code == control.AlarmHost && host.What == control.HostNodeAddress }
+	if slices.ContainsFunc(s.Alarms, lostAddress) {
+		a.Cause = alarm.CauseCutOff
+	}
+	return a
 }
