@@ -110,7 +110,8 @@ func TestPrintStatus(t *testing.T) {
 				Since: now.Add(-time.Hour), Exported: 1},
 			BFD: &control.BFD{State: "up", IntervalMS: 100, DetectionMS: 300},
 		}},
-		Alarms: []control.Alarm{{Code: "wanted-not-actual", What: "10.255.0.10/32 bgp", Detail: "wanted announced, out of sync for 9s"}},
+		Alarms: []control.Alarm{{Code: "wanted-not-actual", What: "10.255.0.10/32 bgp", Detail: "wanted announced, out of sync for 9s",
+			Advice: "Check the session."}},
 	}
 	const want = `lb-1: 1 of 2 services is down; 1 alarm
 
@@ -120,6 +121,7 @@ atm      up     lb-1              active
 
 ALARM wanted-not-actual 10.255.0.10/32 bgp [warning]: wanted announced, out of
   sync for 9s
+  Advice: Check the session.
 
 PREFIX          TARGET  WANTED  ACTUAL          PLACES
 10.255.0.10/32  bgp     yes     1 of 2 for 12s  10.1.0.1 present, 10.1.0.2

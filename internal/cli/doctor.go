@@ -40,7 +40,8 @@ func newDoctorCmd(build Build) *cobra.Command {
 daemon it also examines the other nodes, and includes the alarms. Run it as root.
 
 Each finding has a severity, the evidence and a correction. The exit status is 1
-if there is a problem; warnings do not change it.`,
+if there is a problem; warnings do not change it. -o wide and -o json add the
+notes, such as the expected outage after a fault.`,
 		Example: "  rhid doctor\n  rhid doctor --bundle support.tar.gz",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -151,23 +152,6 @@ func (e *examination) askDaemon(cmd *cobra.Command, m *model.Model) {
 func (e *examination) add(severity control.FindingSeverity, code, correction, evidence string) {
 	d := &e.diagnosis
 	d.Findings = append(d.Findings, control.Finding{Severity: severity, Code: code, Node: d.Node, Evidence: evidence, Correction: correction})
-}
-
-func printDiagnosis(p page, d *control.Diagnosis) {
-	counts := map[control.FindingSeverity]int{}
-	for _, f := range d.Findings {
-		counts[f.Severity]++
-		p.say("%s %s on %s: %s", strings.ToUpper(string(f.Severity)), f.Code, f.Node, f.Evidence)
-		if f.Correction != "" { // on one line, so that it can be pasted
-			fmt.Fprintf(p, "    %s\n", singleLine(f.Correction))
-		}
-		fmt.Fprintln(p)
-	}
-	scope := "examined " + cmp.Or(strings.Join(d.Nodes, ", "), "no host")
-	if !d.Running {
-		scope += " without a daemon; run it again after the start"
-	}
-	p.say("%s, %s; %s", count(counts[control.SeverityProblem], "problem"), count(counts[control.SeverityWarning], "warning"), scope)
 }
 
 // hostFindings examines this host for `rhid config check`. It returns nil unless the host has the node's address.

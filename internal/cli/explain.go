@@ -67,7 +67,7 @@ func printExplanation(w page, e control.Explanation, now time.Time) {
 	s := e.Service
 	var above shownEvidence
 	w.say("%s", describeState(&s))
-	printAlarms(w, e.Alarms, now)
+	printAlarms(w, e.Alarms, "this node", now)
 	for i := range e.Alarms {
 		above.once(e.Alarms[i].Detail)
 	}

@@ -65,9 +65,11 @@ func addJSONFlag(cmd *cobra.Command) { cmd.Flags().Bool("json", false, "the same
 
 func (p page) wide() bool { return p.columns == 0 }
 
-// say prints wrapped text, with continuation lines indented by two.
+// say prints wrapped text. It keeps the indent that format begins with, and indents continuation lines by two more.
 func (p page) say(format string, args ...any) {
-	fmt.Fprintln(p, strings.Join(wrap(fmt.Sprintf(format, args...), p.columns, 2), "\n  "))
+	indent := format[:len(format)-len(strings.TrimLeft(format, " "))]
+	lines := wrap(fmt.Sprintf(format, args...), max(0, p.columns-len(indent)), 2)
+	fmt.Fprintln(p, indent+strings.Join(lines, "\n  "+indent))
 }
 
 // wrap breaks text at spaces into lines of at most columns; those after the first are shorter by indent. It never splits a word.

@@ -22,9 +22,10 @@ func newStatusCmd() *cobra.Command {
 		Use:   "status [services|routes|paths|neighbours|nodes|names]",
 		Short: "Show the services, alarms, nodes, routes and sessions",
 		Long: `Shows the state of each service: up, degraded (served, but without a standby or not
-everywhere), down or unverified. The alarms follow, each with those that it explains.
-Healthy rows are summarised if they would fill the screen: name a section to see all of
-it. -o wide has more columns. The exit status is 1 when any node has an alarm.
+everywhere), down or unverified. The alarms follow, each with those that it explains
+and with advice. Healthy rows are summarised if they would fill the screen: name a
+section to see all of it. -o wide has more columns. The exit status is 1 when any node
+has an alarm.
 
 "paths" shows which node each site's path probes reach for each VIP, and the
 unfinished handovers. "unverified" means that there is no probe result.
@@ -134,7 +135,7 @@ func printHead(p page, s *control.Status, now time.Time) {
 	if c := s.Cluster; c != nil {
 		head += fmt.Sprintf("; %d of %d nodes are up", len(liveNodes(c)), len(c.Nodes))
 	}
-	if leading := len(slices.DeleteFunc(slices.Clone(s.Alarms), func(a control.Alarm) bool { return a.Follows != "" })); leading > 0 {
+	if leading := len(control.GroupAlarms(s.Alarms, s.Node)); leading > 0 {
 		head += "; " + count(leading, "alarm")
 	}
 	if s.State != "running" || p.wide() {
@@ -175,7 +176,7 @@ func printNotices(p page, s control.Status, now time.Time) {
 	var text strings.Builder
 	notices := page{Writer: &text, columns: p.columns}
 	printDifferences(notices, s)
-	printAlarms(notices, s.Alarms, now)
+	printAlarms(notices, s.Alarms, s.Node, now)
 	if at := s.Config.RollbackAt; !at.IsZero() {
 		notices.say("UNCONFIRMED RELOAD: rolls back at %s without rhid confirm", at.Local().Format("01-02 15:04:05 -0700"))
 	}
@@ -259,27 +260,35 @@ func holderNames(all []control.Holder) string {
 	return listOrDash(names)
 }
 
+// printRoutes lists each VIP's address and routes on this node. Unless list is set, the VIPs that are in sync are only counted.
 func printRoutes(p page, s control.Status, list bool, now time.Time) {
 	var rows [][]string
-	n := 0
 	add := func(prefix, target string, st announce.RouteStatus) {
-		n++
 		if list || !st.Differs.IsZero() || st.Err != "" {
 			rows = append(rows, routeRow(prefix, target, st, now))
 		}
 	}
+	unlisted := 0
 	for i := range s.Services {
 		for _, v := range s.Services[i].VIPs {
+			before := len(rows)
 			add(v.Prefix.String(), announce.AddressTarget, v.Local)
 			for _, name := range slices.Sorted(maps.Keys(v.Routes)) {
 				add(v.Prefix.String(), name, v.Routes[name])
+			}
+			if len(rows) == before {
+				unlisted++
 			}
 		}
 	}
 	tableIfAny(p, "PREFIX TARGET WANTED ACTUAL PLACES", rows)
 	down := slices.ContainsFunc(s.Services, func(s control.Service) bool { return s.State == control.StateDown })
-	if len(rows) < n && !down { // during an outage, "in sync" would read as good news
-		p.say("%d of %d VIPs and routes are in sync: rhid status routes", n-len(rows), n)
+	switch {
+	case unlisted == 0 || down: // during an outage, "in sync" would read as good news
+	case len(rows) > 0:
+		p.say("This node's other addresses and routes are in sync: rhid status routes")
+	default:
+		p.say("This node's addresses and routes are in sync: rhid status routes")
 	}
 	fmt.Fprintln(p)
 }

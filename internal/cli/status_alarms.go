@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -10,40 +9,72 @@ import (
 	"rhid/internal/api/control"
 )
 
-// printAlarms lists the leading alarms, the critical ones first, each with the alarms that it has caused. It lists the
-// first few of each code and counts the rest, so that a fault that affects hundreds of services does not hide another.
-func printAlarms(p page, alarms []control.Alarm, now time.Time) {
-	drift := slices.ContainsFunc(alarms, func(a control.Alarm) bool { return a.Code == control.AlarmDigestDiffers })
+// printAlarms lists the leading alarms, the critical ones first, each with the alarms that it has caused and with its
+// advice. It lists the first few of each code and counts the rest, so that a fault that affects hundreds of services
+// does not hide another. self is the node whose alarms name no node.
+func printAlarms(p page, alarms []control.Alarm, self string, now time.Time) {
+	list := alarmList{page: p, now: now, counts: map[string]int{}, advised: map[string]string{}}
+	list.drift = slices.ContainsFunc(alarms, func(a control.Alarm) bool { return a.Code == control.AlarmDigestDiffers })
 	alarms = slices.SortedStableFunc(slices.Values(alarms), func(a, b control.Alarm) int { return alarmOrder(a.Code) - alarmOrder(b.Code) })
-	followers := map[string][]control.Alarm{}
-	for _, a := range alarms {
-		followers[a.Follows] = append(followers[a.Follows], a)
+	for _, group := range control.GroupAlarms(alarms, self) {
+		list.print(&group)
 	}
-	counts := map[string]int{}
-	listed := func(a *control.Alarm) bool {
-		counts[a.Code]++
-		return counts[a.Code] <= maxListedRows || p.wide()
-	}
-	for _, a := range followers[""] {
-		if drift && a.Row().FromDrift {
-			a.Detail += " (the configurations differ: see digest-differs)"
-		}
-		if listed(&a) {
-			p.say("ALARM %s [%s]: %s", alarmSubject(&a, now), control.Severity(a.Code), a.Detail)
-		}
-		for _, follower := range followers[a.ID()] {
-			if listed(&follower) {
-				lines := wrap(alarmSubject(&follower, now)+": "+follower.Detail, max(0, p.columns-4), 0)
-				fmt.Fprintln(p, "  -", strings.Join(lines, "\n    "))
-			}
-		}
-		delete(followers, a.ID())
-	}
-	for _, code := range slices.Sorted(maps.Keys(counts)) {
-		if counts[code] > maxListedRows && !p.wide() {
-			p.say("%d more %s alarms: rhid status -o wide", counts[code]-maxListedRows, code)
+	for _, code := range slices.Sorted(maps.Keys(list.counts)) {
+		if list.counts[code] > maxListedRows && !p.wide() {
+			p.say("%d more %s alarms: rhid status -o wide", list.counts[code]-maxListedRows, code)
 		}
 	}
+}
+
+// alarmList prints groups of alarms, and remembers what it has printed.
+type alarmList struct {
+	page
+
+	now     time.Time
+	drift   bool              // the nodes' configurations differ
+	counts  map[string]int    // the groups of each code, including those that there was no room for
+	advised map[string]string // for each advice, the alarm that it was printed with
+}
+
+// admit counts a group, and reports whether there is room for it.
+func (l *alarmList) admit(g *control.AlarmGroup) bool {
+	l.counts[g.Code]++
+	return l.counts[g.Code] <= maxListedRows || l.wide()
+}
+
+func (l *alarmList) print(g *control.AlarmGroup) {
+	if !l.admit(g) {
+		return
+	}
+	details := l.details(g)
+	if l.drift && g.Row().FromDrift {
+		details += " (the configurations differ: see digest-differs)"
+	}
+	l.say("ALARM %s [%s]: %s", alarmSubject(g, l.now), control.Severity(g.Code), details)
+	for i := range g.Followers {
+		if follower := &g.Followers[i]; l.admit(follower) {
+			l.say("  - %s: %s", alarmSubject(follower, l.now), l.details(follower))
+		}
+	}
+	advice := g.FullAdvice()
+	if first, repeated := l.advised[advice]; repeated && !l.wide() {
+		l.say("  Advice: as for %s.", first)
+		return
+	}
+	l.advised[advice] = g.Code + " " + g.Title()
+	l.say("  Advice: %s", advice)
+}
+
+// details returns a group's details. The wide output has each node's own figures.
+func (l *alarmList) details(g *control.AlarmGroup) string {
+	if !l.wide() || !slices.ContainsFunc(g.Members, func(a control.Alarm) bool { return a.Detail != g.Detail }) {
+		return g.Details()
+	}
+	each := make([]string, len(g.Members))
+	for i := range g.Members {
+		each[i] = g.Nodes[i] + ": " + g.Members[i].Detail
+	}
+	return strings.Join(each, "; ")
 }
 
 // alarmOrder returns the position of an alarm code in the list; lower numbers come first.
@@ -60,12 +91,11 @@ func alarmOrder(code string) int {
 	}
 }
 
-func alarmSubject(a *control.Alarm, now time.Time) string {
-	subject := a.What
+func alarmSubject(a *control.AlarmGroup, now time.Time) string {
+	subject := a.Title()
 	if a.Drill {
 		subject += " (drill)"
 	}
-	subject += prefixed(" on ", a.Node)
 	if !a.Since.IsZero() {
 		subject += " for " + age(a.Since, now)
 	}

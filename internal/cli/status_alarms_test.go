@@ -13,13 +13,16 @@ import (
 func TestAlarmsPointToDifferentConfigurations(t *testing.T) {
 	var out strings.Builder
 	printAlarms(page{Writer: &out}, []control.Alarm{
-		{Code: control.AlarmNoHolder, What: "atm", Detail: "no route"},
-		{Code: control.AlarmJournal, What: "disk", Detail: "full"},
-		{Code: control.AlarmDigestDiffers, What: "bank", Detail: "b: services"},
-	}, time.Now())
+		{Code: control.AlarmNoHolder, What: "atm", Detail: "no route", Advice: "Repair."},
+		{Code: control.AlarmJournal, What: "disk", Detail: "full", Advice: "Delete."},
+		{Code: control.AlarmDigestDiffers, What: "bank", Detail: "b: services", Advice: "Roll out."},
+	}, "a", time.Now())
 	const want = `ALARM no-holder atm [critical]: no route (the configurations differ: see digest-differs)
+  Advice: Repair.
 ALARM digest-differs bank [warning]: b: services
+  Advice: Roll out.
 ALARM journal disk [warning]: full
+  Advice: Delete.
 `
 	if diff := cmp.Diff(want, out.String()); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
@@ -35,20 +38,52 @@ func TestStatusNamesDifferingKeysWithoutAnAlarm(t *testing.T) {
 	}
 }
 
-func TestAlarmsAreListedUnderTheirCause(t *testing.T) {
+// sameFaultEverywhere returns the alarms of a service that has failed on four nodes, and of two other faults.
+func sameFaultEverywhere() []control.Alarm {
 	alarms := []control.Alarm{
-		{Code: control.AlarmNoStandby, What: "atm", Service: "atm", Detail: "b: failed"},
-		{Code: control.AlarmNodeDead, What: "b", Detail: "no heartbeat"},
-		{Code: control.AlarmNoHolder, What: "pos", Service: "pos", Detail: "no route"},
+		{Code: control.AlarmNoStandby, What: "pos", Service: "pos", InvolvedNodes: []string{"e"}, Detail: "e: failed"},
+		{Code: control.AlarmNodeDead, What: "e", Detail: "no heartbeat"},
+		{Code: control.AlarmClientsFailing, What: "atm@d", Service: "atm", Detail: "0 of 9 completed"},
+		{Code: control.AlarmNeighbourDown, What: "r1", Detail: "refused"},
+		{Code: control.AlarmNeighbourDown, What: "r1", Node: "f", Detail: "refused"},
+		{Code: control.AlarmNeighbourDown, What: "r2", Node: "f", Detail: "refused"},
 	}
+	for _, node := range []string{"b", "c", "d", "g"} {
+		alarms = append(alarms, control.Alarm{Code: control.AlarmSteppedDown, What: "atm@" + node, Service: "atm", Detail: node + " failed"})
+	}
+	control.UpgradeAlarms(alarms)
 	control.LinkAlarms(alarms, "a")
+	for i := range alarms {
+		alarms[i].Advice = "See " + alarms[i].Code + "."
+	}
+	return alarms
+}
+
+func TestEachFaultIsListedOnceWithItsEffectsAndAdvice(t *testing.T) {
 	var out strings.Builder
-	printAlarms(page{Writer: &out, columns: columns}, alarms, time.Now())
-	const want = `ALARM no-holder pos [critical]: no route
-ALARM node-dead b [warning]: no heartbeat
-  - no-standby atm: b: failed
+	printAlarms(page{Writer: &out, columns: columns}, sameFaultEverywhere(), "a", time.Now())
+	const want = `ALARM clients-failing atm@d [critical]: 0 of 9 completed
+  - stepped-down atm on b, c, d, g: b failed (likewise c, d, g)
+  Advice: The service has failed on b, c, d, g, so look for a fault that these
+    nodes share. See clients-failing.
+ALARM node-dead e [warning]: no heartbeat
+  - no-standby pos: e: failed
+  Advice: See node-dead.
+ALARM neighbour-down r1 on a, f [warning]: refused
+  Advice: See neighbour-down.
+ALARM neighbour-down r2 on f [warning]: refused
+  Advice: as for neighbour-down r1 on a, f.
 `
 	if diff := cmp.Diff(want, out.String()); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
+	}
+}
+
+func TestAlarmOfAnOlderDaemonGetsAdvice(t *testing.T) {
+	var out strings.Builder
+	alarm := control.Alarm{Code: control.AlarmNodeDead, What: "b"}
+	printAlarms(page{Writer: &out}, []control.Alarm{alarm}, "a", time.Now())
+	if !strings.Contains(out.String(), "Advice: "+alarm.Row().English.Advice) {
+		t.Errorf("no advice:\n%s", &out)
 	}
 }

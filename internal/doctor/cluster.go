@@ -12,6 +12,7 @@ import (
 	"rhid/internal/alarm"
 	"rhid/internal/api/control"
 	"rhid/internal/config"
+	"rhid/internal/sys/prose"
 	"rhid/services"
 )
 
@@ -120,11 +121,9 @@ func qualifyEstimate(d *control.Diagnosis) {
 // how its configuration differs from this node's.
 func Cluster(status *control.Status, cfg *config.Config, differences map[string]string) []control.Finding {
 	r := report{node: status.Node}
-	for i := range status.Alarms {
-		r.node = cmp.Or(status.Alarms[i].Node, status.Node)
-		reportAlarm(&r, &status.Alarms[i], cfg)
+	for _, group := range control.GroupAlarms(status.Alarms, status.Node) {
+		reportAlarms(&r, &group, cfg)
 	}
-	r.node = status.Node
 	if status.Cluster == nil {
 		return r.public()
 	}
@@ -185,15 +184,43 @@ func checkNode(r *report, status *control.Status, n *control.Node, differences m
 	}
 }
 
-// reportAlarm adds the finding that the catalogue gives an alarm.
-func reportAlarm(r *report, a *control.Alarm, cfg *config.Config) {
-	row := a.Row()
-	if a.Drill || row.Grade == alarm.GradeOwnCheck {
+// maxEffects limits the followers of one alarm: a dead node has one for each of its services.
+const maxEffects = 12
+
+// reportAlarms adds the finding that the catalogue gives a leading alarm, and marks those of its followers as effects.
+func reportAlarms(r *report, leader *control.AlarmGroup, cfg *config.Config) {
+	if !isFinding(leader) {
 		return
 	}
-	correction := row.Expand(alarm.Arguments{
-		Service: Quote(a.Service), TunnelDevice: forward.Device,
-		GossipPort: cfg.Cluster.Port, ProbePort: cfg.Cluster.ProbePort, TunnelPort: cfg.Tunnel().Port,
-	})
-	r.add(control.FindingSeverity(row.Grade), a.Code, correction, "%s: %s", a.What, a.Detail).Cause = string(a.Cause)
+	finding := alarmFinding(leader, r.node, cfg)
+	before := len(r.findings)
+	r.add(finding.Severity, finding.Code, "", "").Finding = finding
+	if len(r.findings) == before { // there are enough findings of its code
+		return
+	}
+	for i := range leader.Followers {
+		if follower := &leader.Followers[i]; isFinding(follower) && i < maxEffects {
+			effect := alarmFinding(follower, r.node, cfg)
+			effect.Follows = finding.Alarm
+			r.findings = append(r.findings, Finding{Finding: effect})
+		}
+	}
+}
+
+func isFinding(g *control.AlarmGroup) bool { return !g.Drill && g.Row().Grade != alarm.GradeOwnCheck }
+
+func alarmFinding(g *control.AlarmGroup, self string, cfg *config.Config) control.Finding {
+	row := g.Row()
+	finding := control.Finding{
+		Severity: control.FindingSeverity(row.Grade), Code: g.Code, Cause: string(g.Cause), Node: cmp.Or(g.Node, self),
+		Evidence: prose.Join(": ", g.Subject(), g.Details()), Advice: g.FullAdvice(), Alarm: g.ID(),
+		Correction: row.Expand(alarm.Arguments{
+			Service: Quote(g.Service), TunnelDevice: forward.Device,
+			GossipPort: cfg.Cluster.Port, ProbePort: cfg.Cluster.ProbePort, TunnelPort: cfg.Tunnel().Port,
+		}),
+	}
+	if len(g.Nodes) > 1 {
+		finding.Nodes = g.Nodes
+	}
+	return finding
 }

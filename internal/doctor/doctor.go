@@ -8,8 +8,10 @@ import (
 	"fmt"
 	"net/netip"
 	"os"
+	"reflect"
 	"slices"
 	"strings"
+	"syscall"
 
 	"rhid/internal/api/control"
 	"rhid/internal/config/model"
@@ -35,11 +37,26 @@ func (h *Host) Routine() []Finding {
 	if !h.checkVRF(&r) { // the other checks would only report the effects of the wrong VRF
 		return r.findings
 	}
+	if h.Running {
+		h.checkOwnAddress(&r)
+	}
 	h.checkReturnRoutes(&r)
 	h.checkSubnets(&r)
 	h.checkEnumeratingServers(&r)
 	h.checkRedirects(&r)
 	return r.findings
+}
+
+// checkOwnAddress finds that the host of a running node has lost the node's address. Before the start, checkPeers does.
+func (h *Host) checkOwnAddress(r *report) {
+	self := &h.Model.Self
+	if h.clusterPorts() == nil {
+		return
+	}
+	if route := routeTo(self.Address, netip.Addr{}, h.vrfOfNode()); route == nil || route.Type != syscall.RTN_LOCAL {
+		r.problem(control.HostNodeAddress, "ip -brief address # restore the address, and find out what has removed it",
+			"this host no longer has %s, the address of node %s", self.Address, self.Name).Alarm = true
+	}
 }
 
 // Examine runs all checks of the host.
@@ -86,7 +103,7 @@ const maxPerCode = 5
 func (r *report) add(severity control.FindingSeverity, code, correction, evidence string, args ...any) *Finding {
 	same := 0
 	for i := range r.findings {
-		if r.findings[i].Code == code && r.findings[i].Severity == severity {
+		if r.findings[i].Code == code && r.findings[i].Severity == severity && r.findings[i].Follows == "" {
 			same++
 		}
 	}
@@ -137,7 +154,7 @@ func Conclude(d *control.Diagnosis) {
 		return cmp.Or(slices.Index(order, a.Severity)-slices.Index(order, b.Severity), cmp.Compare(a.Node, b.Node))
 	})
 	slices.Sort(d.Nodes)
-	d.Findings = append([]control.Finding{}, slices.Compact(d.Findings)...)
+	d.Findings = append([]control.Finding{}, slices.CompactFunc(d.Findings, func(a, b control.Finding) bool { return reflect.DeepEqual(a, b) })...)
 	d.Nodes = append([]string{}, d.Nodes...)
 	d.OK = len(d.Findings) == 0 || d.Findings[0].Severity != control.SeverityProblem
 }

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"unicode"
+
+	"rhid/internal/alarm"
 )
 
 // AlarmGroup is one fault as an operator reads it: an alarm, or the same alarm on several nodes. Status, doctor, the
@@ -187,4 +189,13 @@ func (g *AlarmGroup) FailedNodes() []string {
 		return nil
 	}
 	return nodes
+}
+
+// FullAdvice returns the group's advice in English. It begins by naming FailedNodes, if there are any.
+func (g *AlarmGroup) FullAdvice() string {
+	advice := cmp.Or(g.Advice, alarm.Plain(g.Row().English.Advice)) // a daemon of 0.5.0 sends none
+	if nodes := g.FailedNodes(); nodes != nil {
+		return "The service has failed on " + strings.Join(nodes, ", ") + ", so look for a fault that these nodes share. " + advice
+	}
+	return advice
 }

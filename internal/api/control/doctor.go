@@ -18,6 +18,12 @@ type Finding struct {
 	Evidence   string          `json:"evidence"`
 	Correction string          `json:"correction,omitempty"` // a shell command; a part after # is advice
 	Cause      string          `json:"cause,omitempty"`      // tells the findings of one code apart; for an alarm, its cause
+
+	// Only the findings that come from alarms have the remaining fields.
+	Nodes   []string `json:"nodes,omitempty"`   // all nodes with the same alarm, if there are several
+	Advice  string   `json:"advice,omitempty"`  // what to do, in plain English
+	Alarm   string   `json:"alarm,omitempty"`   // the ID of the alarm
+	Follows string   `json:"follows,omitempty"` // the Alarm of the finding that explains this one, which is then no fault of its own
 }
 
 // Diagnosis answers whether a failover will work.

@@ -149,7 +149,7 @@ func (p *pair) waitFinding(on, about *lab.Node, severity control.FindingSeverity
 		last = p.doctor(on)
 		return slices.ContainsFunc(last.Findings, func(f control.Finding) bool {
 			found = f
-			return f.Node == about.Name && f.Severity == severity && f.Code == code
+			return (f.Node == about.Name || slices.Contains(f.Nodes, about.Name)) && f.Severity == severity && f.Code == code
 		})
 	})
 	if !ok || (severity == control.SeverityProblem && last.OK) {
