@@ -4,11 +4,16 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"strings"
 	"time"
+)
 
-	"rhid/internal/api/control"
-	"rhid/services"
+const (
+	// outageGap is how long clients must be served before their next failure is another outage. While rhid tries one
+	// node after another, its probes start afresh with each, so the records of one outage have short gaps.
+	outageGap = 5 * time.Second
+	// stateLag is how long after a recovery a node may still record that clients fail. It needs the gossip of its
+	// peers, and samples the state once a second.
+	stateLag = 4 * time.Second
 )
 
 // Availability is the account of one service for a period. An outage is a time in which any of its clients failed.
@@ -20,44 +25,6 @@ type Availability struct {
 	Outages        []Period `json:"outages"`
 	Unknown        []Period `json:"unknown"`
 	Moves          []Move   `json:"moves"`
-}
-
-// Move is a planned handover.
-type Move struct {
-	Time   time.Time `json:"time,omitzero"`
-	From   string    `json:"from"`
-	To     []string  `json:"to"`
-	Reason string    `json:"reason"`
-}
-
-// run is the time for which one daemon is known to have been running.
-type run struct {
-	Period
-	ended bool
-}
-
-// ledger extends a Timeline with what the availability report needs: when each daemon ran, when path or service
-// probes were lost, and why routes were withdrawn.
-type ledger struct {
-	*Timeline
-	latest  time.Time
-	runs    []*run
-	running map[string]*run // the latest run of each node
-
-	losses      map[string][]*Period // periods of lost probes, by service
-	lost        map[serviceAtNode]*Period
-	unverified  map[*Period]bool            // the losses that may not have affected clients
-	withdrawals map[string][]Period         // when a route was withdrawn, and why
-	handsOver   map[serviceAtNode]time.Time // when a healthy node began to hand a service over
-	moves       map[string][]Move
-}
-
-func newLedger(since time.Time) *ledger {
-	return &ledger{
-		Timeline: newTimeline(since), running: map[string]*run{}, losses: map[string][]*Period{}, lost: map[serviceAtNode]*Period{},
-		withdrawals: map[string][]Period{}, handsOver: map[serviceAtNode]time.Time{}, moves: map[string][]Move{},
-		unverified: map[*Period]bool{},
-	}
 }
 
 // AvailabilityOf returns the availability of each service from since until now. It assumes that the node which
@@ -72,193 +39,100 @@ func AvailabilityOf(records []Record, since, now time.Time) []Availability {
 }
 
 // Availability returns the availability of each service in the period of the query, which must set History, From
-// and To. A node writes no records while all is well, so knownUntil says until when the journal's node is known to
-// have run. Zero means until the last record.
-func (r *Reader) Availability(knownUntil time.Time) ([]Availability, error) {
+// and To. A node writes few records while all is well, so knownUntil says until when the journal's node is known to
+// have run. Zero means until the last record. The configured services are listed even if no record names them.
+func (r *Reader) Availability(knownUntil time.Time, configured ...string) ([]Availability, error) {
 	l := newLedger(r.query.From)
+	for _, name := range configured {
+		l.service(name)
+	}
 	if err := r.replay(l.take); err != nil {
 		return nil, err
 	}
-	return l.account(r.query.From, r.query.To, cmp.Or(knownUntil, l.latest)), nil
-}
-
-func (l *ledger) take(r *Record) {
-	if r.Kind == "journal" || r.Node == "" {
-		return
-	}
-	l.trackRuns(r)
-	at := serviceAtNode{r.Service, r.Node}
-	switch {
-	case r.Kind != "service":
-	case r.What == control.ProbesLost:
-		if unverified := l.lost[at]; unverified != nil {
-			unverified.To = r.LastGood
-		}
-		l.lost[at] = &Period{From: r.LastGood, Cause: r.Detail + " at " + r.Node}
-		l.losses[r.Service] = append(l.losses[r.Service], l.lost[at])
-	case r.What == control.ProbesAnswered && !r.LastGood.IsZero():
-		l.losses[r.Service] = append(l.losses[r.Service], &Period{From: r.LastGood, To: r.Time, Cause: r.Detail + " at " + r.Node})
-	case r.What == control.ProbesUnverified && l.lost[at] != nil:
-		l.unverified[l.lost[at]] = true
-	case r.What == control.ProbesAnswered && l.lost[at] != nil:
-		l.lost[at].To = r.Time
-		delete(l.lost, at)
-	case r.What == control.ProbesFiltered && l.lost[at] != nil:
-		l.lost[at].To = l.lost[at].From
-		delete(l.lost, at)
-	case r.What == "hold" && r.Code == string(services.CodeHandover) && r.LastGood.IsZero():
-		l.handsOver[at] = cmp.Or(l.handsOver[at], r.Time)
-	case r.What == "hold", r.What == "announce":
-		delete(l.handsOver, at)
-	case r.What == "withdraw" && l.open[at] != nil:
-		l.trackWithdrawal(at, r)
-	}
-	l.Timeline.take(r)
-}
-
-func (l *ledger) trackRuns(r *Record) {
-	l.latest = r.Time
-	own := l.running[r.Node]
-	if own == nil || (r.Kind == "daemon" && r.What == control.Started) {
-		l.endRun(r.Node, time.Time{})
-		own = &run{Period: Period{From: r.Time}}
-		l.runs = append(l.runs, own)
-		l.running[r.Node] = own
-	}
-	own.To = r.Time
-	own.ended = false
-	switch {
-	case r.Kind == "daemon" && r.What == "stopping":
-		l.endRun(r.Node, r.Time)
-	case r.Kind == "node" && r.What == "alive" && l.running[r.Subject] != nil:
-		l.running[r.Subject].ended = false
-	case r.Kind == "node" && (r.What == "dead" || r.What == "left"):
-		l.endRun(r.Subject, r.LastGood)
-		l.withdrawals[""] = append(l.withdrawals[""], Period{From: r.Time, Cause: r.Subject + " " + r.Detail})
-	}
-}
-
-// endRun records that a node's daemon has ended. It also ends the probe losses that the node has reported, because
-// the node can no longer report their end.
-func (l *ledger) endRun(node string, at time.Time) {
-	last := l.running[node]
-	if last == nil {
-		return
-	}
-	last.ended = true
-	if at.After(last.To) {
-		last.To = at
-	}
-	for key, loss := range l.lost {
-		if key.node == node {
-			loss.To = last.To
-			delete(l.lost, key)
-		}
-	}
-}
-
-func (l *ledger) trackWithdrawal(at serviceAtNode, r *Record) {
-	l.withdrawals[r.Service] = append(l.withdrawals[r.Service], Period{From: r.Time, Cause: r.Node + ": " + r.Detail})
-	var successors []string
-	for other := range l.open {
-		if other.service == at.service && other != at {
-			successors = append(successors, other.node)
-		}
-	}
-	if since := l.handsOver[at]; !since.IsZero() && successors != nil {
-		slices.Sort(successors)
-		reason, _, _ := strings.Cut(r.Detail, "; ")
-		l.moves[r.Service] = append(l.moves[r.Service], Move{Time: since, From: r.Node, To: successors, Reason: reason})
-	}
-	delete(l.handsOver, at)
+	all := l.account(r.query.From, r.query.To, cmp.Or(knownUntil, l.latest))
+	return slices.DeleteFunc(all, func(a Availability) bool { return r.query.Service != "" && !r.query.namesService(a.Service) }), nil
 }
 
 func (l *ledger) account(from, to, knownUntil time.Time) (all []Availability) {
-	l.finish(nil)
-	var covered []Period
-	for _, r := range l.runs {
-		if !r.ended && knownUntil.After(r.To) {
-			r.To = knownUntil
-		}
-		covered = append(covered, r.Period)
-	}
-	whole := periods{{From: from, To: to, Cause: "no node is known to have run"}}
-	unobserved := whole.without(union(covered))
-	failed, unknown := l.findOutages(from, to)
-	for _, service := range slices.Sorted(maps.Keys(unknown)) {
-		a := Availability{Service: service, Moves: []Move{}}
-		outside := periods{{To: from}, {From: to, To: to.AddDate(1000, 0, 0)}}
-		a.Unknown = union(append(unknown[service], unobserved...)).without(outside)
-		a.Outages = union(failed[service]).without(outside).without(a.Unknown)
-		a.OutageSeconds = periods(a.Outages).seconds()
-		a.UnknownSeconds = periods(a.Unknown).seconds()
-		if known := whole.seconds() - a.UnknownSeconds; known > 0.001 {
-			a.Percent = new(100 * (1 - a.OutageSeconds/known))
-		}
-		for _, move := range l.moves[service] {
-			forced := slices.ContainsFunc(a.Outages, func(o Period) bool { return !move.Time.Before(o.From) && !move.Time.After(o.To) })
-			if !forced && !move.Time.Before(from) && move.Time.Before(to) {
-				a.Moves = append(a.Moves, move)
-			}
-		}
+	coverage := l.close(to, knownUntil)
+	whole := periods{{From: from, To: to}}
+	for _, name := range slices.Sorted(maps.Keys(l.services)) {
+		a := l.services[name].account(whole, coverage)
+		a.Service = name
 		all = append(all, a)
 	}
 	return all
 }
 
-// findOutages returns, by service, the periods in which clients failed and the periods about which nothing is
-// known. unknown has an entry for each service that has ever had a route.
-func (l *ledger) findOutages(from, to time.Time) (failed, unknown map[string][]Period) {
-	failed = map[string][]Period{}
-	unknown = map[string][]Period{}
-	withGaps(l.all, func(h control.Held) {
-		if unknown[h.Service] == nil {
-			unknown[h.Service] = []Period{{From: from, To: h.From, Cause: "before its first route in the journal"}}
-		}
-		if h.Node != "" {
-			return
-		}
-		gap := Period{From: h.From, To: cmp.Or(h.To, to), Cause: l.whyWithdrawn(h.Service, h.From)}
-		if gap.Cause == "" {
-			gap.Cause = "not configured"
-			unknown[h.Service] = append(unknown[h.Service], gap)
-		} else {
-			failed[h.Service] = append(failed[h.Service], gap)
-		}
-	})
-	for o := range l.Outages() {
-		failed[o.Service] = append(failed[o.Service], Period{From: later(o.LastGood, o.Onset), To: cmp.Or(o.Restored, to), Cause: o.Cause})
+// account divides a period into outages, available time and unknown time.
+//
+// Outages come from two sources: the records of routes, health checks and probes, which have exact times, and the states
+// that the nodes have recorded. Time is available only if a node has recorded that clients were served. Releases before
+// 0.6.0 recorded no states, so while only those ran, a route without a known failure counts as served.
+func (s *serviceLedger) account(whole periods, c coverage) Availability {
+	routeless := s.routeless(whole[0])
+	measured := union(s.failed).without(routeless)
+	reported, outdated := splitAtRecovery(union(s.found.failing), measured)
+	_, outdatedDoubts := splitAtRecovery(s.found.unknown, measured)
+	outages := join(union(measured, reported), outageGap).within(c.observed)
+	s.explain(outages)
+
+	doubtful := union(routeless, s.unverifiedLosses).within(c.stateless)
+	served := union(s.found.served)
+	// The time by which a state has lagged behind a recovery is available, if the next state confirms that recovery.
+	confirmed := slices.DeleteFunc(append(outdated, outdatedDoubts...), func(p Period) bool { return !served.includes(p.To) })
+	served = union(served, confirmed, c.stateless.without(doubtful))
+	unknown := whole.without(served).without(outages)
+	unobserved := periods{{From: whole[0].From, To: whole[0].To, Cause: "no node is known to have run"}}.without(c.observed)
+
+	a := Availability{
+		Outages: outages.within(whole),
+		Unknown: explainUnknown(unknown, union(doubtful, unobserved), unionByCause(s.found.unknown)),
+		Moves:   s.plannedMoves(whole[0], outages),
 	}
-	for service, losses := range l.losses {
-		var unverified []Period
-		for _, loss := range losses {
-			p := Period{From: loss.From, To: cmp.Or(loss.To, to), Cause: loss.Cause}
-			if l.unverified[loss] {
-				unverified = append(unverified, p)
-			} else {
-				failed[service] = append(failed[service], p)
-			}
-		}
-		if unknown[service] != nil {
-			unknown[service] = append(unknown[service], union(unverified).without(union(failed[service]))...)
-		}
+	a.OutageSeconds = periods(a.Outages).seconds()
+	a.UnknownSeconds = periods(a.Unknown).seconds()
+	if known := whole.seconds() - a.UnknownSeconds; known > 0.001 {
+		a.Percent = new(max(0, 100*(1-a.OutageSeconds/known)))
 	}
-	return failed, unknown
+	return a
 }
 
-// whyWithdrawn returns why a service lost its route at the given time: a node's decision, its death or its
-// restart. It returns "" if none is recorded, which means that a reload removed the service.
-func (l *ledger) whyWithdrawn(service string, at time.Time) string {
-	const nearby = 5 * time.Second
-	for _, w := range slices.Concat(l.withdrawals[service], l.withdrawals[""]) {
-		if w.From.Sub(at).Abs() <= nearby {
-			return w.Cause
-		}
+// routeless returns the times in which the service had no route, and none was due.
+func (s *serviceLedger) routeless(whole Period) periods {
+	beforeFirst := Period{From: whole.From, To: whole.To, Cause: "the journal has no record of its route"}
+	if len(s.held) > 0 {
+		beforeFirst.To = s.held[0].From
+		beforeFirst.Cause = "before its first route in the journal"
 	}
-	for _, r := range l.runs { // a restart that no peer noticed
-		if r.From.Equal(at) {
-			return "the daemon restarted"
+	return union([]Period{beforeFirst}, s.unconfigured)
+}
+
+// splitAtRecovery ends each recorded state at the measured recovery that it has lagged behind, if there is one. It
+// returns the shortened periods, and the parts that it has cut off.
+func splitAtRecovery(recorded []Period, measured periods) (shortened, outdated []Period) {
+	for _, p := range recorded {
+		if recent := measured.overlapping(Period{From: p.To.Add(-stateLag), To: p.To}); len(recent) > 0 {
+			recovery := earlier(p.To, later(p.From, recent[len(recent)-1].To))
+			outdated = append(outdated, Period{From: recovery, To: p.To})
+			p.To = recovery
 		}
+		shortened = append(shortened, p)
 	}
-	return ""
+	return shortened, outdated
+}
+
+// explainUnknown splits the unknown time by its causes. An earlier list of causes has precedence over a later one.
+func explainUnknown(unknown periods, causes ...periods) []Period {
+	explained := []Period{}
+	for _, list := range causes {
+		explained = append(explained, list.within(unknown)...)
+		unknown = unknown.without(list)
+	}
+	for _, p := range unknown {
+		p.Cause = "no node has recorded its state"
+		explained = append(explained, p)
+	}
+	slices.SortFunc(explained, func(a, b Period) int { return a.From.Compare(b.From) })
+	return explained
 }

@@ -134,25 +134,13 @@ func (f *files) append(records []Record, copied map[string]uint64) error {
 		first.Removed = f.removed
 		records = slices.Insert(slices.Clone(records), 0, first)
 	}
-	var text bytes.Buffer
-	n := f.n
-	hash := f.hash
-	for _, r := range records {
-		n++
-		r.N = n
-		r.Prev = hash
-		line, err := json.Marshal(r)
-		if err != nil {
-			return fmt.Errorf("writing record %d: %w", n, err)
-		}
-		line = line[:len(line)-1]
-		hash = hashOf(line)
-		text.Write(line)
-		text.WriteString(hashField + hash + "\"}\n")
+	text, hash, err := chain(records, f.n, f.hash)
+	if err != nil {
+		return err
 	}
-	err := f.f.Truncate(f.size) // discard the remains of a failed attempt
+	err = f.f.Truncate(f.size) // discard the remains of a failed attempt
 	if err == nil {
-		_, err = f.f.WriteAt(text.Bytes(), f.size)
+		_, err = f.f.WriteAt(text, f.size)
 	}
 	if err == nil {
 		err = f.f.Sync()
@@ -164,14 +152,36 @@ func (f *files) append(records []Record, copied map[string]uint64) error {
 		}
 		return err
 	}
-	f.size += int64(text.Len())
-	f.n = n
+	isNewFile := f.size == 0
+	f.size += int64(len(text))
+	f.n += uint64(len(records))
 	f.hash = hash
-	f.head.WriteAt(headOf(n, hash), 0) //nolint:errcheck,gosec // the next write reports a disk error
+	f.head.WriteAt(headOf(f.n, hash), 0) //nolint:errcheck,gosec // the next write reports a disk error
 	for _, name := range old {
 		os.Remove(name) //nolint:errcheck,gosec // the next file tries again
 	}
+	if isNewFile {
+		pruneRecovered(f.dir, f.keep)
+	}
 	return nil
+}
+
+// chain returns the lines of records that follow line n with the given hash, and the hash of the last one.
+func chain(records []Record, n uint64, hash string) (text []byte, lastHash string, err error) {
+	for _, r := range records {
+		n++
+		r.N = n
+		r.Prev = hash
+		line, err := json.Marshal(r)
+		if err != nil {
+			return nil, "", fmt.Errorf("writing record %d: %w", n, err)
+		}
+		line = line[:len(line)-1]
+		hash = hashOf(line)
+		text = append(text, line...)
+		text = append(text, hashField+hash+"\"}\n"...)
+	}
+	return text, hash, nil
 }
 
 func (f *files) begin() error {

@@ -3,6 +3,7 @@ package journal
 import (
 	"cmp"
 	"iter"
+	"maps"
 	"slices"
 	"time"
 
@@ -25,8 +26,8 @@ func Holders(records []Record, since time.Time, present []control.Held) []contro
 
 func newTimeline(since time.Time) *Timeline {
 	return &Timeline{
-		since: since, open: map[serviceAtNode]*control.Held{}, routes: map[serviceAtNode]map[string]bool{}, ranks: map[serviceAtNode]int{},
-		leaves: map[serviceAtNode]time.Time{}, silent: map[string]time.Time{},
+		since: since, open: map[string]map[string]*control.Held{}, routes: map[serviceAtNode]map[string]bool{},
+		ranks: map[serviceAtNode]int{}, leaves: map[serviceAtNode]time.Time{}, silent: map[string]time.Time{},
 		failed: map[serviceAtNode]bool{}, ongoing: map[string][]*Outage{}, suspected: map[string][]*Outage{}, disproved: map[*Outage]bool{},
 	}
 }
@@ -38,14 +39,13 @@ func (h *Timeline) finish(present []control.Held) {
 	}
 	for _, o := range present {
 		known := func(r *control.Held) bool { return r.Service == o.Service && r.Node == o.Node }
-		at := serviceAtNode{o.Service, o.Node}
 		endedMeanwhile := slices.ContainsFunc(h.all, known)
-		if h.open[at] == nil && !endedMeanwhile {
-			h.open[at] = &o
+		if h.open[o.Service][o.Node] == nil && !endedMeanwhile {
+			h.setOpen(&o)
 		}
 	}
-	for _, o := range h.open {
-		h.all = append(h.all, o)
+	for _, nodes := range h.open {
+		h.all = slices.AppendSeq(h.all, maps.Values(nodes))
 	}
 	slices.SortFunc(h.all, func(a, b *control.Held) int {
 		return cmp.Or(cmp.Compare(a.Service, b.Service), a.From.Compare(b.From),
@@ -62,8 +62,8 @@ type serviceAtNode struct{ service, node string }
 type Timeline struct {
 	since  time.Time
 	all    []*control.Held
-	open   map[serviceAtNode]*control.Held
-	routes map[serviceAtNode]map[string]bool // announced routes, by the subject of their events
+	open   map[string]map[string]*control.Held // by service and node
+	routes map[serviceAtNode]map[string]bool   // announced routes, by the subject of their events
 	ranks  map[serviceAtNode]int
 	leaves map[serviceAtNode]time.Time // when the withdrawal was decided
 	silent map[string]time.Time        // nodes that peers declared lost, with no record of their own since
@@ -75,6 +75,29 @@ type Timeline struct {
 	disproved map[*Outage]bool
 }
 
+func isVerdict(what string) bool { return what == "announce" || what == "hold" || what == "withdraw" }
+
+// openAt returns the period in which a node announces a service now, or nil.
+func (h *Timeline) openAt(at serviceAtNode) *control.Held { return h.open[at.service][at.node] }
+
+func (h *Timeline) setOpen(o *control.Held) {
+	if h.open[o.Service] == nil {
+		h.open[o.Service] = map[string]*control.Held{}
+	}
+	h.open[o.Service][o.Node] = o
+}
+
+// servicesAt returns the services that a node announces now, sorted.
+func (h *Timeline) servicesAt(node string) (names []string) {
+	for service, nodes := range h.open {
+		if nodes[node] != nil {
+			names = append(names, service)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
 func (h *Timeline) take(r *Record) {
 	at := serviceAtNode{r.Service, r.Node}
 	if lost, was := h.silent[r.Node]; was && r.Kind != "journal" {
@@ -84,7 +107,7 @@ func (h *Timeline) take(r *Record) {
 			h.leave(r.Node, lost)
 		}
 	}
-	if r.Kind == "service" && slices.Contains([]string{"announce", "hold", "withdraw"}, r.What) {
+	if r.Kind == "service" && isVerdict(r.What) {
 		h.trackHealth(at, r)
 	}
 	switch {
@@ -97,7 +120,7 @@ func (h *Timeline) take(r *Record) {
 	case r.Kind == "service" && (r.What == "announce" || r.What == "hold"):
 		delete(h.leaves, at)
 		h.ranks[at] = r.Rank
-		if h.open[at] != nil && h.open[at].Rank != r.Rank {
+		if h.openAt(at) != nil && h.openAt(at).Rank != r.Rank {
 			h.end(at, r.Time)
 			h.begin(at, r.Time)
 		}
@@ -125,8 +148,13 @@ func (h *Timeline) route(at serviceAtNode, r *Record) {
 			h.begin(at, r.Time)
 		}
 		h.routes[at][r.Subject] = true
+	case control.StillAnnounced:
+		if h.openAt(at) == nil { // retention has removed the announcement
+			h.ranks[at] = r.Rank
+			h.setOpen(&control.Held{Service: at.service, Node: at.node, Rank: r.Rank, From: r.Onset})
+		}
 	case "withdrawn":
-		if h.open[at] == nil {
+		if h.openAt(at) == nil {
 			h.begin(at, time.Time{}) // the route was announced before the first record
 		}
 		delete(h.routes[at], r.Subject)
@@ -134,7 +162,7 @@ func (h *Timeline) route(at serviceAtNode, r *Record) {
 			return
 		}
 		when := h.leaves[at]
-		if !when.After(h.open[at].From) {
+		if !when.After(h.openAt(at).From) {
 			when = r.Time
 		}
 		h.end(at, when)
@@ -143,28 +171,27 @@ func (h *Timeline) route(at serviceAtNode, r *Record) {
 }
 
 func (h *Timeline) begin(at serviceAtNode, when time.Time) {
-	h.open[at] = &control.Held{Service: at.service, Node: at.node, Rank: h.ranks[at], From: when}
+	h.setOpen(&control.Held{Service: at.service, Node: at.node, Rank: h.ranks[at], From: when})
 	if !h.failed[at] && !when.IsZero() {
 		h.endOutages(at.service, when)
 	}
 }
 
 func (h *Timeline) end(at serviceAtNode, when time.Time) {
-	o := h.open[at]
+	o := h.openAt(at)
 	o.To = when
 	h.all = append(h.all, o)
-	delete(h.open, at)
+	delete(h.open[at.service], at.node)
 	if len(h.routes[at]) == 0 {
 		delete(h.routes, at)
 	}
 }
 
 func (h *Timeline) leave(node string, when time.Time) {
-	for at := range h.open {
-		if at.node == node {
-			delete(h.routes, at)
-			h.end(at, when)
-		}
+	for _, service := range h.servicesAt(node) {
+		at := serviceAtNode{service, node}
+		delete(h.routes, at)
+		h.end(at, when)
 	}
 }
 

@@ -44,11 +44,12 @@ type Record struct {
 type Journal struct {
 	loaded chan struct{} // closed after the first attempt to read the files
 
-	node  string
-	log   *slog.Logger
-	files *files // nil keeps records in memory only
-	stop  chan struct{}
-	ended chan struct{}
+	node    string
+	log     *slog.Logger
+	files   *files   // nil keeps records in memory only
+	archive *archive // nil without files
+	stop    chan struct{}
+	ended   chan struct{}
 
 	mu    sync.Mutex
 	kept  []*Record // the most recent ones; immutable
@@ -80,6 +81,7 @@ func Open(dir, node string, keep Keep, log *slog.Logger) *Journal {
 		return j
 	}
 	j.files = &files{dir: dir, keep: keep}
+	j.archive = &archive{dir: dir}
 	go j.write()
 	return j
 }
@@ -99,6 +101,13 @@ func (j *Journal) LastID() uint64 {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	return j.last
+}
+
+// Growth returns a count that each record of any node increments, and a channel that the next record closes.
+func (j *Journal) Growth() (count uint64, next <-chan struct{}) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return j.total, j.grown
 }
 
 // put appends a record, and evicts the oldest one if the memory is full. The caller must hold the lock.
@@ -340,13 +349,9 @@ func (j *Journal) remember(old []Record) map[string]uint64 {
 
 // notInMemory removes the records that have already been copied again. The caller holds the lock.
 func (j *Journal) notInMemory(records []Record) []Record {
-	type key struct {
-		node string
-		id   uint64
-	}
-	inMemory := make(map[key]bool, len(j.kept))
+	inMemory := make(map[recordKey]bool, len(j.kept))
 	for _, r := range j.kept {
-		inMemory[key{r.Node, r.ID}] = true
+		inMemory[r.key()] = true
 	}
-	return slices.DeleteFunc(records, func(r Record) bool { return inMemory[key{r.Node, r.ID}] })
+	return slices.DeleteFunc(records, func(r Record) bool { return inMemory[r.key()] })
 }

@@ -3,7 +3,6 @@ package journal
 import (
 	"cmp"
 	"iter"
-	"slices"
 	"time"
 
 	"rhid/services"
@@ -39,10 +38,11 @@ func (h *Timeline) trackHealth(at serviceAtNode, r *Record) {
 	wasFailed := h.failed[at]
 	h.failed[at] = !r.LastGood.IsZero() || r.Code == string(services.CodeKeptDown)
 	switch {
-	case h.open[at] == nil:
+	case h.openAt(at) == nil:
 	case !wasFailed && !r.LastGood.IsZero():
 		outage := h.beginOutage(at, r.LastGood)
-		outage.Cause = r.Node + ": " + r.Detail
+		c, _ := causeOf(r)
+		outage.Cause = c.text
 		outage.Onset = r.Onset
 	case wasFailed && !h.failed[at] && r.What != "withdraw":
 		// A route that was kept serves clients again from the onset, before the health checks have risen.
@@ -50,24 +50,14 @@ func (h *Timeline) trackHealth(at serviceAtNode, r *Record) {
 	}
 }
 
-func later(a, b time.Time) time.Time {
-	if a.After(b) {
-		return a
-	}
-	return b
-}
-
 // suspectNode begins an outage for each service of a node that was declared dead.
 func (h *Timeline) suspectNode(r *Record) {
-	var names []string
-	for at := range h.open {
-		if at.node == r.Subject && !h.failed[at] && !r.LastGood.IsZero() {
-			names = append(names, at.service)
+	for _, name := range h.servicesAt(r.Subject) {
+		at := serviceAtNode{name, r.Subject}
+		if h.failed[at] || r.LastGood.IsZero() {
+			continue
 		}
-	}
-	slices.Sort(names)
-	for _, name := range names {
-		outage := h.beginOutage(serviceAtNode{name, r.Subject}, r.LastGood)
+		outage := h.beginOutage(at, r.LastGood)
 		outage.Cause = r.Subject + " stopped responding"
 		h.suspected[r.Subject] = append(h.suspected[r.Subject], outage)
 		h.endOutagesIfServed(name, r.Time)
@@ -111,8 +101,8 @@ func (h *Timeline) endOutagesIfServed(service string, when time.Time) {
 
 // servedSince returns when the newest route of a healthy node was announced.
 func (h *Timeline) servedSince(service string) (since time.Time, served bool) {
-	for at, held := range h.open {
-		if at.service != service || h.failed[at] || !h.silent[at.node].IsZero() {
+	for node, held := range h.open[service] {
+		if h.failed[serviceAtNode{service, node}] || !h.silent[node].IsZero() {
 			continue
 		}
 		served = true

@@ -10,7 +10,7 @@ import (
 
 // Query selects records. An empty field selects all.
 type Query struct {
-	History  bool      // also read what came before From if there is no Service
+	History  bool      // for the availability report: replay the records of all services, also from before From
 	From, To time.Time // To is exclusive
 	Service  string
 	Node     string

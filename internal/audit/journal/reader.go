@@ -39,7 +39,7 @@ type topic struct {
 
 // NewReader opens the journal in dir, which a daemon may be writing. Close must follow.
 func NewReader(dir string, q Query) (*Reader, error) {
-	names, err := list(dir)
+	names, err := listWithRecovered(dir)
 	if err != nil || len(names) == 0 {
 		return nil, fmt.Errorf("there is no journal in %s: %w", dir, fs.ErrNotExist)
 	}
@@ -85,6 +85,7 @@ func (r *Reader) addSegment(name string) error {
 		}
 		if t := r.topicOf(fields); old && t.concerned {
 			if len(t.history) == 2*historyDepth {
+				slices.SortFunc(t.history, comparePositions) // recovered records are out of order
 				t.history = slices.Delete(t.history, 0, historyDepth)
 			}
 			t.history = append(t.history, at)
@@ -105,7 +106,7 @@ func (r *Reader) topicOf(fields []byte) *topic {
 	r.topics[string(key)] = t
 	var e control.Event
 	if json.Unmarshal(fmt.Appendf(nil, "{%s}", key), &e) == nil {
-		t.concerned = r.query.concerns(&e)
+		t.concerned = r.query.History || r.query.concerns(&e)
 		t.selected = r.query.selects(&e)
 	}
 	if e.Service != "" {

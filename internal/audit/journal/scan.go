@@ -8,6 +8,7 @@ import (
 	"io"
 	"math"
 	"os"
+	"slices"
 	"time"
 )
 
@@ -90,17 +91,38 @@ func cutTopic(fields []byte) []byte {
 }
 
 // decodeEach visits the records at positions. It skips changed lines, which Verify reports.
+//
+// The positions must be sorted by time. Records of the same time are visited in the order of their IDs, because each
+// node's files have them in another order. A record that was both recovered and copied is visited once.
 func decodeEach(positions []position, visit func(*Record) error) error {
-	for _, at := range positions {
+	var sameTime []*Record
+	for i, at := range positions {
 		line := make([]byte, at.length)
 		if _, err := at.segment.file.ReadAt(line, at.offset); err != nil {
 			return fmt.Errorf("reading %s: %w", at.segment.file.Name(), err)
 		}
 		if r, _, err := parse(line); err == nil {
-			if err := visit(&r); err != nil {
+			sameTime = append(sameTime, &r)
+		}
+		if i+1 < len(positions) && positions[i+1].time.Equal(at.time) {
+			continue
+		}
+		slices.SortStableFunc(sameTime, compareIDs)
+		for _, r := range slices.CompactFunc(sameTime, isDuplicate) {
+			if err := visit(r); err != nil {
 				return err
 			}
 		}
+		sameTime = sameTime[:0]
 	}
 	return nil
 }
+
+func compareIDs(a, b *Record) int {
+	if a.ID == 0 && b.ID == 0 { // records about the files have no ID
+		return 0
+	}
+	return cmp.Or(cmp.Compare(a.ID, b.ID), cmp.Compare(a.Node, b.Node))
+}
+
+func isDuplicate(a, b *Record) bool { return a.ID != 0 && a.key() == b.key() && a.Kind == b.Kind }

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -70,7 +71,29 @@ func Verify(dir string) (*Checked, error) {
 	if first > c.removed+1 {
 		c.missing("the first file", c.removed+1, first-1)
 	}
-	return c, nil
+	return c, c.verifyRecovered(dir)
+}
+
+// verifyRecovered checks the chain of each file of recovered records. They are not counted, since they are no part of
+// the node's own chain.
+func (c *Checked) verifyRecovered(dir string) error {
+	names, err := list(filepath.Join(dir, recoveredDir))
+	if err != nil {
+		return err
+	}
+	for _, name := range names {
+		var file Checked
+		place := filepath.Join(recoveredDir, filepath.Base(name))
+		err := read(name, func(line []byte) { file.line(fmt.Sprintf("%s:%d", place, file.Records+1), line) })
+		if err != nil {
+			return err
+		}
+		if file.known && !strings.HasSuffix(name, recoveredNameEnd(file.Hash)) {
+			file.problemf("%s: its last record is not the one that was written", place)
+		}
+		c.Problems = append(c.Problems, file.Problems...)
+	}
+	return nil
 }
 
 func (c *Checked) missing(where string, from, to uint64) {

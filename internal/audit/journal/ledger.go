@@ -1,0 +1,184 @@
+package journal
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"rhid/internal/api/control"
+	"rhid/services"
+)
+
+// ledger extends a Timeline with what the availability report needs: when each daemon ran, which states it found, when
+// its path or service probes were lost, and why routes were withdrawn.
+type ledger struct {
+	*Timeline
+	latest   time.Time // of the last record
+	reloaded time.Time // when a node last loaded a new configuration
+	runs     []*run
+	running  map[string]*run // the latest run of each node
+	services map[string]*serviceLedger
+}
+
+// serviceLedger is the part of the ledger that concerns one service.
+type serviceLedger struct {
+	// The records fill these.
+	losses      []*probeLoss
+	withdrawals []cause // every end of a route that has a reason
+	faults      []cause // the faults of active nodes
+	handovers   handovers
+
+	// ledger.close fills these.
+	held             []*control.Held // by their start
+	failed           []Period        // by the records of routes, health checks and probes
+	unverifiedLosses []Period
+	unconfigured     []Period
+	found            foundStates
+}
+
+// probeLoss is a time in which the probes of one node were lost.
+type probeLoss struct {
+	Period
+	unverified bool // it may not have affected clients
+}
+
+func newLedger(since time.Time) *ledger {
+	return &ledger{Timeline: newTimeline(since), running: map[string]*run{}, services: map[string]*serviceLedger{}}
+}
+
+func (l *ledger) service(name string) *serviceLedger {
+	if l.services[name] == nil {
+		l.services[name] = &serviceLedger{}
+	}
+	return l.services[name]
+}
+
+// take applies the next record. The Timeline gets it last, so the ledger sees the routes as they were before it.
+func (l *ledger) take(r *Record) {
+	if r.Kind == "journal" || r.Node == "" {
+		return
+	}
+	l.latest = r.Time
+	own := l.trackRuns(r)
+	switch {
+	case r.Kind == "daemon" && r.What == "reloaded":
+		l.reloaded = r.Time
+	case r.Kind == "daemon" && r.What == control.Started:
+		l.noteAbsence(cause{at: r.Time, node: r.Node, text: "rhid restarted on " + r.Node})
+	case r.Kind == "node" && (r.What == "dead" || r.What == "left"):
+		l.noteAbsence(cause{at: r.Time, node: r.Subject, text: r.Subject + " " + r.Detail})
+	case r.Kind == "service" && r.What == "attempt failed": // the node has stepped down; only Subject names the service
+		l.noteFault(r.Subject, faultOf(services.CodeSteppedDown, r.Node, r.Time))
+	case r.Service == "":
+	case r.Kind == control.EventFailover:
+		l.trackFailover(r)
+	case r.Kind == "intent" && l.services[r.Service] != nil:
+		l.services[r.Service].handovers.trackShift(r)
+	case r.IsStateEvent():
+		l.service(r.Service)
+		own.trackState(r)
+	case r.Kind == "service" && isVerdict(r.What):
+		l.trackVerdict(r)
+	case r.Kind == "service":
+		own.trackProbes(r, l.service(r.Service))
+	case r.Kind == "route":
+		l.service(r.Service)
+	}
+	l.Timeline.take(r)
+}
+
+// noteAbsence notes the loss of a node as a fault of each service that it announces.
+func (l *ledger) noteAbsence(c cause) {
+	for _, name := range l.servicesAt(c.node) {
+		s := l.service(name)
+		s.withdrawals = append(s.withdrawals, c)
+		s.faults = append(s.faults, c)
+	}
+}
+
+// noteFault notes a fault, if it is one and its node announces the service.
+func (l *ledger) noteFault(service string, c cause) {
+	if c.text != "" && l.open[service][c.node] != nil {
+		s := l.service(service)
+		s.faults = append(s.faults, c)
+	}
+}
+
+// trackFailover applies the record of a successor. It has the code of the fault, which the failed node's own verdict
+// lacks while that node waits for the successor's route.
+func (l *ledger) trackFailover(r *Record) {
+	if others := otherNodes(l.open[r.Service], r.Node); len(others) == 1 {
+		l.noteFault(r.Service, faultOf(services.Code(r.Code), others[0], r.Time))
+	}
+}
+
+// otherNodes returns the nodes that have a route, except one, sorted.
+func otherNodes(routes map[string]*control.Held, except string) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(routes)), func(node string) bool { return node == except })
+}
+
+func (l *ledger) trackVerdict(r *Record) {
+	s := l.service(r.Service)
+	announces := l.open[r.Service][r.Node] != nil
+	if announces {
+		c, isFault := causeOf(r)
+		if isFault {
+			s.faults = append(s.faults, c)
+		}
+		if r.What == "withdraw" {
+			s.withdrawals = append(s.withdrawals, c)
+		}
+	}
+	if r.What != "withdraw" {
+		s.handovers.trackVerdict(r)
+	} else if announces {
+		s.completeHandover(r, otherNodes(l.open[r.Service], r.Node), l.reloaded)
+	}
+}
+
+// close ends what is still open after the last record, and gives each service its periods. end is the end of the
+// report.
+func (l *ledger) close(end, knownUntil time.Time) coverage {
+	l.finish(nil)
+	covered := l.closeRuns(knownUntil)
+	for _, held := range l.all {
+		s := l.service(held.Service)
+		s.held = append(s.held, held)
+	}
+	withGaps(l.all, func(h control.Held) {
+		if h.Node == "" {
+			l.service(h.Service).addGap(h.From, cmp.Or(h.To, end))
+		}
+	})
+	for o := range l.Outages() {
+		s := l.service(o.Service)
+		from := later(o.LastGood, o.Onset)
+		s.failed = append(s.failed, Period{From: from, To: cmp.Or(o.Restored, end)})
+		s.faults = append(s.faults, cause{at: from, node: o.Node, text: o.Cause})
+	}
+	for _, s := range l.services {
+		for _, loss := range s.losses {
+			loss.To = cmp.Or(loss.To, end)
+			if loss.unverified {
+				s.unverifiedLosses = append(s.unverifiedLosses, loss.Period)
+			} else {
+				s.failed = append(s.failed, loss.Period)
+			}
+		}
+	}
+	return covered
+}
+
+// addGap adds a time without any route. It is an outage if a node's decision, death or restart explains it. If none
+// is recorded, a reload has removed the service.
+func (s *serviceLedger) addGap(from, to time.Time) {
+	near := causesBetween(s.withdrawals, from.Add(-causeDelay), from.Add(causeDelay))
+	if len(near) == 0 {
+		s.unconfigured = append(s.unconfigured, Period{From: from, To: to, Cause: notConfigured})
+		return
+	}
+	c := slices.MinFunc(near, func(a, b cause) int { return cmp.Compare(a.at.Sub(from).Abs(), b.at.Sub(from).Abs()) })
+	s.failed = append(s.failed, Period{From: from, To: to})
+	s.faults = append(s.faults, c)
+}

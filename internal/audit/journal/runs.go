@@ -1,0 +1,161 @@
+package journal
+
+import (
+	"cmp"
+	"strings"
+	"time"
+
+	"rhid/internal/api/control"
+)
+
+const notConfigured = "not configured"
+
+// run is the time for which one daemon is known to have been running, and what it has found. A daemon cannot record
+// the end of a state or of a probe loss after its own end, so both end with the run.
+type run struct {
+	Period
+	ended  bool
+	states map[string][]finding  // by service; empty for a release that records none
+	lost   map[string]*probeLoss // the ongoing losses, by service
+}
+
+// finding is what a node has found about a service, from a time until its next one.
+type finding struct {
+	from   time.Time
+	found  string // one of control.FoundServed, …
+	detail string
+	node   string // at which clients fail, if that is known
+}
+
+// foundStates are the periods of the states that all nodes have recorded for one service.
+type foundStates struct {
+	served, failing, unknown []Period
+}
+
+// coverage is when daemons ran.
+type coverage struct {
+	observed  periods // some daemon ran
+	stateless periods // daemons ran, but none that records states
+}
+
+// trackRuns returns the run that has written a record.
+func (l *ledger) trackRuns(r *Record) *run {
+	started := r.Kind == "daemon" && r.What == control.Started
+	if started {
+		l.running[r.Node].end(time.Time{})
+		// The others may have lost power with this node. One that runs writes a record, or is seen to be alive.
+		for _, other := range l.running {
+			other.ended = true
+		}
+	}
+	own := l.running[r.Node]
+	if own == nil || started {
+		own = &run{Period: Period{From: r.Time}, states: map[string][]finding{}, lost: map[string]*probeLoss{}}
+		l.runs = append(l.runs, own)
+		l.running[r.Node] = own
+	}
+	own.To = r.Time
+	own.ended = false
+	switch {
+	case r.Kind == "daemon" && r.What == "stopping":
+		own.end(r.Time)
+	case r.Kind == "node" && r.What == "alive" && l.running[r.Subject] != nil:
+		l.running[r.Subject].ended = false
+	case r.Kind == "node" && (r.What == "dead" || r.What == "left"):
+		l.running[r.Subject].end(r.LastGood)
+	}
+	return own
+}
+
+// end records that the daemon has ended at the given time, or with its last record if that is later. The run may be nil.
+func (n *run) end(at time.Time) {
+	if n == nil {
+		return
+	}
+	n.ended = true
+	n.To = later(n.To, at)
+	for _, loss := range n.lost {
+		loss.To = n.To
+	}
+	clear(n.lost)
+}
+
+func (n *run) trackState(r *Record) {
+	earliest := n.From
+	if previous := n.states[r.Service]; len(previous) > 0 {
+		earliest = previous[len(previous)-1].from
+	}
+	next := finding{from: later(earliest, cmp.Or(r.Onset, r.Time)), found: r.What, detail: r.Detail}
+	if node, named := strings.CutPrefix(r.Subject, r.Service+"@"); named {
+		next.node = node
+	}
+	n.states[r.Service] = append(n.states[r.Service], next)
+}
+
+func (n *run) trackProbes(r *Record, s *serviceLedger) {
+	ongoing := n.lost[r.Service]
+	switch {
+	case r.What == control.ProbesLost:
+		if ongoing != nil { // an unverified loss has become a certain one
+			ongoing.To = r.LastGood
+		}
+		loss := &probeLoss{Period: Period{From: r.LastGood, Cause: r.Detail}}
+		n.lost[r.Service] = loss
+		s.losses = append(s.losses, loss)
+	case r.What == control.ProbesAnswered && !r.LastGood.IsZero():
+		s.losses = append(s.losses, &probeLoss{Period: Period{From: r.LastGood, To: r.Time, Cause: r.Detail}})
+	case ongoing == nil:
+	case r.What == control.ProbesUnverified:
+		ongoing.unverified = true
+		ongoing.Cause = "only the probes of " + r.Node + " were lost: " + ongoing.Cause
+	case r.What == control.ProbesAnswered:
+		ongoing.To = r.Time
+		delete(n.lost, r.Service)
+	case r.What == control.ProbesFiltered:
+		ongoing.To = ongoing.From
+		delete(n.lost, r.Service)
+	}
+}
+
+// closeRuns extends the runs that have not ended to knownUntil, and gives each service the periods of its states.
+func (l *ledger) closeRuns(knownUntil time.Time) coverage {
+	var all, withStates []Period
+	for _, n := range l.runs {
+		if n.ended {
+			n.end(time.Time{})
+		} else {
+			n.To = later(n.To, knownUntil)
+		}
+		all = append(all, n.Period)
+		if len(n.states) > 0 {
+			withStates = append(withStates, n.Period)
+		}
+		for name, states := range n.states {
+			l.service(name).found.add(states, n.To)
+		}
+	}
+	observed := union(all)
+	return coverage{observed: observed, stateless: observed.without(union(withStates))}
+}
+
+// add adds the states that one run has found. The last one lasts until end.
+func (f *foundStates) add(states []finding, end time.Time) {
+	for i, s := range states {
+		p := Period{From: s.from, To: end, Cause: s.detail, Node: s.node}
+		if i+1 < len(states) {
+			p.To = states[i+1].from
+		}
+		switch s.found {
+		case control.FoundServed:
+			f.served = append(f.served, p)
+		case control.FoundFailing, control.FoundPartlyFailing:
+			f.failing = append(f.failing, p)
+		case control.FoundRemoved:
+			p.Cause = notConfigured
+			f.unknown = append(f.unknown, p)
+		default:
+			p.Cause = withDetail(s.found, s.detail)
+			f.unknown = append(f.unknown, p)
+		}
+	}
+}
