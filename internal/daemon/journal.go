@@ -27,6 +27,7 @@ type journalExchange struct {
 	kept         *journal.Journal
 	phase        beat.Phase
 	copy         chan struct{} // signals a change in the cluster; its records are fetched at once, while their node is still up
+	changed      chan struct{} // passes that signal on to the stateRecorder
 	overrideSeen atomic.Bool   // a peer has sent an override since the journals were last fetched
 	copying      sync.Map      // by node: the semaphore of updateCopy
 }
@@ -35,6 +36,12 @@ func (x *journalExchange) run(ctx context.Context) error {
 	if x.cluster == nil {
 		return nil
 	}
+	membersChanged := make(chan struct{}, 1)
+	var recovering sync.WaitGroup
+	defer recovering.Wait()
+	recovering.Go(func() { x.recoverRecords(ctx, membersChanged) })
+
+	var members map[string]int64
 	var schedule copySchedule
 	var pushed uint64
 	pause := copySoon
@@ -48,6 +55,7 @@ func (x *journalExchange) run(ctx context.Context) error {
 			periodic = x.phase.After(copyEvery)
 		case <-x.copy:
 			changed = true
+			async.Signal(x.changed)
 			if !async.Sleep(ctx, pause) {
 				return nil
 			}
@@ -57,6 +65,9 @@ func (x *journalExchange) run(ctx context.Context) error {
 			schedule = copySchedule{}
 		}
 		view := x.cluster.SparseView()
+		if changed {
+			members = noteMembers(&view, members, membersChanged)
+		}
 		if !changed || pushesOnChange(&view) {
 			pushed = x.pushNewRecords(ctx, pushed)
 		}

@@ -86,7 +86,9 @@ func (d *Daemon) createParts(self string) {
 	others := peers{cluster: d.cluster, self: self, log: d.log}
 	l := d.loop
 	now := time.Now()
-	d.journals = &journalExchange{peers: others, kept: d.journal.kept, phase: d.phase, copy: make(chan struct{}, 1)}
+	d.journals = &journalExchange{
+		peers: others, kept: d.journal.kept, phase: d.phase, copy: make(chan struct{}, 1), changed: make(chan struct{}, 1),
+	}
 	d.notifications = &notifications{journals: d.journals, state: d.state, model: make(chan *model.Model, 1)}
 	d.alarms = &alarmWatch{peers: others, journal: d.journal, phase: d.phase, exchange: alarmExchange{peers: map[string]peerAlarms{}},
 		snapshot: func(ctx context.Context, buffer []report.Service) (*report.Snapshot, error) {
@@ -111,6 +113,7 @@ func (d *Daemon) createParts(self string) {
 	d.answerers = map[string]answerer{
 		askChecks: d.answerChecks, askLocal: d.answerLocal, askDoctor: d.answerDoctor, askDrill: d.answerDrill, askServable: d.answerServable,
 		askJournal: d.journals.answerJournal, askCopy: d.journals.receivePush, askAlarms: d.alarms.exchange.answer,
+		askArchive: d.journals.answerArchive,
 		askLatency: func(_ context.Context, _, request string) ([]byte, error) { return d.latency.Load().Answer(request) },
 	}
 }

@@ -112,7 +112,15 @@ type simulatedSystem struct{ checks Checks }
 
 func (p simulatedSystem) openChecks(checks.RunnerOptions) Checks { return p.checks }
 
-func (simulatedSystem) openJournal(*model.Model, string, *teardown) *journal.Journal   { return nil }
+// openJournal returns nil unless the simulation has made the journal's folder. Most have no use for its cost.
+func (simulatedSystem) openJournal(m *model.Model, stateDir string, closers *teardown) *journal.Journal {
+	if _, err := os.Stat(filepath.Join(stateDir, "journal")); err != nil {
+		return nil
+	}
+	host := hostSystem{log: closers.log}
+	return host.openJournal(m, stateDir, closers)
+}
+
 func (simulatedSystem) endpoints(*Daemon, *model.Model) []*endpoint                    { return nil }
 func (simulatedSystem) serveControl(control.Source, config.Control, taskStarter) error { return nil }
 func (simulatedSystem) gcPolicy(time.Time) gcPolicy                                    { return gcPolicy{} }

@@ -123,7 +123,7 @@ func (n *Notifier) readJournal() {
 		r := &records[i]
 		n.clock.observe(r.Time)
 		n.trackAlarms(&r.Event)
-		if r.Node == n.Self {
+		if r.Node == n.Self && !r.IsStateEvent() && r.What != control.StillAnnounced { // these only serve the availability report
 			n.enqueueEvent(r)
 		}
 	}

@@ -1,0 +1,105 @@
+package daemon
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"rhid/cluster"
+	"rhid/internal/audit/journal"
+	"rhid/internal/sys/async"
+)
+
+const (
+	askArchive = "archive" // request subject: the records of all nodes on the peer's disk
+
+	// recoveryAttempts limits the comparisons after one change of the members, because a peer before 0.6.0 refuses them all.
+	// The pause between them doubles.
+	recoveryAttempts = 6
+	// recoveryPace is the pause before each request, so that a long recovery leaves time for the gossip.
+	recoveryPace = 20 * time.Millisecond
+)
+
+// liveRuns returns when each live node has started. It changes whenever a node joins, restarts or is lost.
+func liveRuns(view *cluster.View) map[string]int64 {
+	runs := make(map[string]int64, len(view.Nodes))
+	for i := range view.Nodes {
+		if n := &view.Nodes[i]; n.Liveness == cluster.Alive {
+			runs[n.Name] = n.Started.Unix()
+		}
+	}
+	return runs
+}
+
+// noteMembers signals membersChanged if the live nodes differ from known, and returns them.
+func noteMembers(view *cluster.View, known map[string]int64, membersChanged chan struct{}) map[string]int64 {
+	runs := liveRuns(view)
+	if !maps.Equal(runs, known) {
+		async.Signal(membersChanged)
+	}
+	return runs
+}
+
+// recoverRecords compares the journal with those of the live peers after each change of the members, and fetches what
+// it lacks. Journals come to differ only then: a node was restored, was away, or died before all had its records.
+func (x *journalExchange) recoverRecords(ctx context.Context, membersChanged <-chan struct{}) {
+	var due []string
+	var next <-chan time.Time
+	attempts := 0
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-membersChanged:
+			attempts = 0
+			next = time.After(journal.CopyTime + time.Second)
+		case <-next:
+			if attempts == 0 {
+				due = x.livePeers()
+			}
+			x.copyFrom(ctx, due)
+			due = slices.DeleteFunc(due, func(node string) bool { return x.recoverFrom(ctx, node) })
+			attempts++
+			if len(due) > 0 && attempts < recoveryAttempts {
+				next = time.After(journal.CopyTime << attempts)
+			}
+		}
+	}
+}
+
+// recoverFrom reports whether this node now has every record that a peer has.
+func (x *journalExchange) recoverFrom(ctx context.Context, node string) bool {
+	count, err := x.kept.Recover(node, func(request journal.ArchiveRequest) (answer journal.ArchiveAnswer, err error) {
+		argument, err := json.Marshal(request)
+		if err != nil {
+			return answer, fmt.Errorf("writing the request: %w", err)
+		}
+		if !async.Sleep(ctx, recoveryPace) {
+			return answer, ctx.Err()
+		}
+		err = x.askInto(ctx, node, askArchive, string(argument), &answer)
+		return answer, err
+	})
+	if count > 0 {
+		x.log.Info("recovered missing journal records from a peer", "node", node, "records", count)
+	}
+	if err != nil {
+		x.log.Debug("the journal was not compared with a peer's", "node", node, "error", err)
+	}
+	return err == nil
+}
+
+func (x *journalExchange) answerArchive(_ context.Context, _, argument string) ([]byte, error) {
+	var request journal.ArchiveRequest
+	if err := json.Unmarshal([]byte(argument), &request); err != nil {
+		return nil, fmt.Errorf("reading the request: %w", err)
+	}
+	answer, err := x.kept.Answer(request)
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(answer)
+}

@@ -1,0 +1,118 @@
+package daemon
+
+import (
+	"time"
+
+	"rhid/internal/api/control"
+	"rhid/internal/failover/timing"
+)
+
+// A service may change its state changeBurst times at once, and then once in each changeCost. Beyond that it is recorded as
+// unstable, until one state has lasted long enough to be worth a record.
+const (
+	changeBurst   = 30
+	changeCost    = 2 * time.Minute
+	stableFailure = 30 * time.Second
+	stableState   = 5 * time.Minute
+)
+
+// longestDetection is how long clients may have failed before the state shows it. An earlier onset belongs to an earlier
+// failure.
+const longestDetection = 20 * time.Second
+
+// stateSample is the state of one service at one time.
+type stateSample struct {
+	service string
+	state   control.ServiceState
+	found   string // one of control.FoundServed, …
+	summary string
+	failsAt string    // the node at which clients fail, if that is a single one
+	onset   time.Time // when the state began; zero if the sample does not show it
+
+	activeSince time.Time // zero unless this node announces the service
+	rank        int
+}
+
+func (s *stateSample) fails() bool {
+	return s.found == control.FoundFailing || s.found == control.FoundPartlyFailing
+}
+
+// topic is equal for two samples if the second needs no record. An unverified state may last for months, so it is
+// recorded again when other evidence is missing.
+func (s *stateSample) topic() string {
+	if s.found == control.FoundUnverified {
+		return s.found + s.summary
+	}
+	return s.found
+}
+
+func (s *stateSample) event(now time.Time) control.Event {
+	subject := s.service
+	if s.failsAt != "" {
+		subject += "@" + s.failsAt
+	}
+	return control.Event{
+		Time: now, Kind: "service", Subject: subject, Service: s.service, What: s.found, Code: control.CodeState,
+		Detail: s.summary, ServiceState: s.state, Onset: s.onset,
+	}
+}
+
+// stateTrack decides which samples of one service go into the journal. Only a change for the clients does: the loss of a
+// standby is left to its alarm.
+type stateTrack struct {
+	recorded stateSample // its found is "" before the first record
+	latest   string      // the topic of the latest samples
+	since    time.Time   // the first of those samples
+	paidAt   time.Time   // when the changes so far will no longer count against changeBurst
+}
+
+// observe takes a sample, and reports whether recorded has changed.
+func (t *stateTrack) observe(sample stateSample, now time.Time) bool {
+	if sample.topic() != t.latest {
+		t.latest = sample.topic()
+		t.since = now
+		if !t.isOverBudget(now) || t.recorded.found == control.FoundUnstable {
+			return false
+		}
+		t.recorded = stateSample{
+			service: sample.service, state: control.StateUnverified, found: control.FoundUnstable,
+			summary: "its state changed too often to record each change", onset: now,
+		}
+		return true
+	}
+	if sample.topic() == t.recorded.topic() || now.Sub(t.since) < t.timeToConfirm(&sample) {
+		return false
+	}
+	t.recorded = sample
+	if lead := t.since.Sub(sample.onset); lead < 0 || lead > longestDetection {
+		t.recorded.onset = t.since
+	}
+	return true
+}
+
+// isOverBudget counts a change, and reports whether there have been too many.
+func (t *stateTrack) isOverBudget(now time.Time) bool {
+	if t.paidAt.Before(now) {
+		t.paidAt = now
+	}
+	if t.paidAt.Sub(now) >= changeBurst*changeCost {
+		return true
+	}
+	t.paidAt = t.paidAt.Add(changeCost)
+	return false
+}
+
+// timeToConfirm returns how long a new state must last before it is recorded, with the time at which it began. Every state
+// needs a second sample, because a handover passes through states that no client notices.
+func (t *stateTrack) timeToConfirm(sample *stateSample) time.Duration {
+	switch {
+	case t.recorded.found == control.FoundUnstable && sample.fails():
+		return stableFailure
+	case t.recorded.found == control.FoundUnstable:
+		return stableState
+	case t.recorded.found == "" && sample.fails(): // a new service has no route until its health checks pass
+		return timing.Ready
+	default:
+		return 0
+	}
+}
