@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"encoding/csv"
 	"fmt"
 	"slices"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"rhid/internal/api/control"
 	"rhid/internal/audit/journal"
 )
 
@@ -28,7 +30,7 @@ func newAvailabilityCmd() *cobra.Command {
 		Short: "Report each service's availability, outages and planned moves",
 		Long: `Report each service's availability, its outages with their causes, and its planned moves.
 An outage is a time in which clients of any site failed. Time for which the journal
-has no evidence is unknown, and counts neither way.`,
+has no evidence is unknown, and counts neither way. Every node gives the same report.`,
 		Example: "  rhid audit availability --month 2026-03 -o csv\n  rhid audit availability --since 7d --service pos",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
@@ -42,11 +44,11 @@ has no evidence is unknown, and counts neither way.`,
 			if q.From, q.To, err = parsePeriod(month, since, until, now); err != nil {
 				return err
 			}
-			var knownUntil time.Time
-			if _, err := client(cmd).Status(cmd.Context()); err == nil && (dir == journalDir || cmd.Flags().Changed("socket")) {
-				knownUntil = now
+			var writer journalWriter
+			if status, err := client(cmd).Status(cmd.Context()); err == nil && (dir == journalDir || cmd.Flags().Changed("socket")) {
+				writer = journalWriterOf(&status, now)
 			}
-			report, err := readAvailability(dir, q, knownUntil)
+			report, err := readAvailability(dir, q, writer)
 			switch {
 			case err != nil:
 				return err
@@ -87,16 +89,34 @@ func parsePeriod(month, since, until string, now time.Time) (from, to time.Time,
 	return from, to, err
 }
 
-func readAvailability(dir string, q journal.Query, knownUntil time.Time) (*AvailabilityReport, error) {
+// journalWriter is what the daemon that writes a journal adds to the report. It is zero if none is known to run.
+type journalWriter struct {
+	recordsUntil time.Time
+	services     []string
+}
+
+func journalWriterOf(status *control.Status, now time.Time) journalWriter {
+	writer := journalWriter{recordsUntil: now}
+	for i := range status.Services {
+		writer.services = append(writer.services, status.Services[i].Name)
+	}
+	// While the journal cannot be written, its silence does not mean that all is well.
+	if slices.ContainsFunc(status.Alarms, func(a control.Alarm) bool { return a.Code == control.AlarmJournal && a.Node == "" }) {
+		writer.recordsUntil = time.Time{}
+	}
+	return writer
+}
+
+func readAvailability(dir string, q journal.Query, writer journalWriter) (*AvailabilityReport, error) {
 	reader, err := journal.NewReader(dir, q)
 	if err != nil {
 		return nil, err
 	}
 	defer reader.Close()
-	if names, found := reader.Services(); q.Service != "" && !found {
+	all, err := reader.Availability(writer.recordsUntil, writer.services...)
+	if names, found := reader.Services(); err == nil && q.Service != "" && !found && len(all) == 0 {
 		return nil, usagef("--service %q: the journal has no record of this service; it has: %s", q.Service, singleLine(listOrDash(names)))
 	}
-	all, err := reader.Availability(knownUntil)
 	return &AvailabilityReport{From: q.From, To: q.To, Services: append([]journal.Availability{}, all...)}, err
 }
 
@@ -122,10 +142,10 @@ func (r *AvailabilityReport) print(p page) {
 			strconv.Itoa(len(s.Moves)),
 		})
 		for _, o := range s.Outages {
-			periods = append(periods, []string{s.Service, "outage", o.From.Local().Format(time.DateTime), secondsText(o.Seconds), o.Cause})
+			periods = append(periods, periodRow(s.Service, "outage", o))
 		}
 		for _, o := range s.Unknown {
-			periods = append(periods, []string{s.Service, "unknown", o.From.Local().Format(time.DateTime), secondsText(o.Seconds), o.Cause})
+			periods = append(periods, periodRow(s.Service, "unknown", o))
 		}
 		for _, m := range s.Moves {
 			moves = append(moves, []string{s.Service, m.Time.Local().Format(time.DateTime), m.From, listOrDash(m.To), m.Reason})
@@ -138,17 +158,21 @@ func (r *AvailabilityReport) print(p page) {
 		}
 	}
 	printTable("SERVICE PERCENT OUTAGES DOWN UNKNOWN PLANNED-MOVES", totals)
-	printTable("SERVICE PERIOD BEGAN FOR CAUSE", periods)
+	printTable("SERVICE PERIOD BEGAN FOR NODE CAUSE", periods)
 	printTable("SERVICE MOVED FROM TO WHY", moves)
 }
 
+func periodRow(service, kind string, p journal.Period) []string {
+	return []string{service, kind, p.From.Local().Format(time.DateTime), secondsText(p.Seconds), cmp.Or(p.Node, "-"), p.Cause}
+}
+
 func (r *AvailabilityReport) writeCSV(w *csv.Writer) error {
-	rows := [][]string{{"record", "service", "from", "to", "seconds", "percent", "detail"}}
+	rows := [][]string{{"record", "service", "from", "to", "seconds", "percent", "detail", "node"}}
 	add := func(kind, service string, p journal.Period, percent string) {
 		const form = "2006-01-02T15:04:05.000Z07:00"
 		rows = append(rows, []string{
 			kind, spreadsheetText(service), p.From.Local().Format(form), p.To.Local().Format(form),
-			strconv.FormatFloat(p.Seconds, 'f', 3, 64), percent, spreadsheetText(p.Cause),
+			strconv.FormatFloat(p.Seconds, 'f', 3, 64), percent, spreadsheetText(p.Cause), spreadsheetText(p.Node),
 		})
 	}
 	for _, s := range r.Services {
