@@ -52,6 +52,8 @@ type Shape struct {
 	KeepConnections        bool
 	DNS                    bool // see dnsText
 	TwoDC                  bool // the takeover orders and fail-back delay of the two-dc lab; default timers and VIP binding
+
+	edit *strings.Replacer // changes the text of the configuration, if set
 }
 
 // randomShape returns a cluster of 2 to 6 nodes.
@@ -274,5 +276,9 @@ func (f *file) text() string {
 			name, vips, strings.Join(f.orders[name], ", "), cmp.Or(strings.Trim(fmt.Sprint(s.Announcers), "0"), "all"), scope,
 			s.Failback, delay, s.Ramp, allDown, penalty, strings.Join(all, ", "), servers)
 	}
-	return b.String() + f.dnsText()
+	text := b.String() + f.dnsText()
+	if s.edit != nil {
+		return s.edit.Replace(text)
+	}
+	return text
 }
