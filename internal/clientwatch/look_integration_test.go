@@ -102,7 +102,6 @@ func TestBusyLookHidesNoOtherClient(t *testing.T) {
 func TestLookTellsWhichFailingPortIsConnected(t *testing.T) {
 	eachFamily(t, "", func(t *testing.T, r *rig, vip netip.Prefix) {
 		other := Port{Number: 81}
-		r.host.echo(80)
 		r.host.echo(81)
 		r.served("tcp", vip, 80)
 		r.host.rules("filter", "input", 0, "tcp flags syn drop")
