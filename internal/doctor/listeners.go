@@ -43,6 +43,7 @@ func (h *Host) checkListeners(r *report, rules firewall) {
 		r.unchecked("the listeners", err)
 		return
 	}
+	h.checkUDPSources(r, rules)
 	for s, vip := range h.eachVIP {
 		for _, port := range s.Ports() {
 			balances := func(v sockets.VirtualService) bool { return !v.UDP && (v.Port == port || v.Port == 0) }
