@@ -120,3 +120,57 @@ func (r *rig) shortConnections() func() {
 		unix.Close(client)
 	}
 }
+
+// BenchmarkLookInTheKernel reports what a look adds to a UDP request and its answer. The kernel charges its filters to
+// the sender's thread and not to the daemon. The machine's speed varies, so a host with a look and one without take turns.
+func BenchmarkLookInTheKernel(b *testing.B) {
+	const batch = 200
+	rigs := [2]*rig{newRig(b, ""), newRig(b, "")}
+	exchanges := [2]func(){rigs[0].datagramExchange(), rigs[1].datagramExchange()}
+	rigs[1].watch(vip4, Look, syslog)
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+	var seconds [2]float64
+	for b.Loop() {
+		for i, exchange := range exchanges {
+			start := cpuTime(unix.CLOCK_THREAD_CPUTIME_ID)
+			for range batch {
+				exchange()
+			}
+			seconds[i] += cpuTime(unix.CLOCK_THREAD_CPUTIME_ID) - start
+		}
+	}
+	b.ReportMetric(1e9*(seconds[1]-seconds[0])/float64(b.N*batch), "added-ns/request")
+	b.ReportMetric(seconds[1]/seconds[0], "ratio")
+	b.ReportMetric(0, "ns/op")
+}
+
+// datagramExchange returns a function that plays both ends of a UDP request, from the next of many source ports.
+func (r *rig) datagramExchange() func() {
+	open := func() int {
+		fd := must(unix.Socket(unix.AF_INET, unix.SOCK_DGRAM|unix.SOCK_CLOEXEC, 0))
+		r.t.Cleanup(func() { unix.Close(fd) })
+		return fd
+	}
+	address := &unix.SockaddrInet4{Port: int(syslog.Number), Addr: vip4.Addr().As4()}
+	server := 0
+	r.host.do(func() { server = open() })
+	must(0, unix.Bind(server, address))
+	clients := make([]int, 400)
+	r.client.do(func() {
+		for i := range clients {
+			clients[i] = open()
+		}
+	})
+	data := make([]byte, 60)
+	turn := 0
+	return func() {
+		turn++
+		client := clients[turn%len(clients)]
+		must(0, unix.Sendto(client, data, 0, address))
+		_, from, err := unix.Recvfrom(server, data, 0)
+		must(0, err)
+		must(0, unix.Sendto(server, data, 0, from))
+		must(unix.Read(client, data))
+	}
+}

@@ -84,6 +84,21 @@ func TestLookJudgesABusyPort(t *testing.T) {
 	}
 }
 
+func TestLookPausesWhileABusyPortIsServed(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, "")
+	r.host.echo(514)
+	r.watch(vip4, Look, syslog)
+	r.flood(vip4, 514, 500)
+	for range 2 {
+		clear(r.total)
+		r.until(vip4, func(report Report) bool { return report.Ports[syslog].Completed > 0 })
+		r.awaitRest()
+	}
+	r.host.rules("filter", "input", 0, "udp dport 514 drop")
+	r.until(vip4, func(report Report) bool { return report.Ports[syslog].Failed > 0 })
+}
+
 func TestBusyLookHidesNoOtherClient(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, "")

@@ -24,9 +24,9 @@ type tap struct {
 	log    *slog.Logger
 	effort effort
 	vips   []*vip
-	socket *capture.Socket // nil without VIPs, or while blind
+	socket *capture.Socket // nil without VIPs, while blind, and during a pause
 	blind  string          // why the socket cannot be used; empty if it can
-	reopen time.Time       // when to try again after a failure
+	reopen time.Time       // when to try again after a failure or a pause
 
 	deliveries *deliveries
 	tracker    *tracker
@@ -38,6 +38,9 @@ type tap struct {
 // watch replaces the VIPs.
 func (t *tap) watch(vips []*vip, now time.Time) {
 	t.vips = vips
+	if t.blind == "" {
+		t.reopen = time.Time{} // A new VIP ends the pause of a look.
+	}
 	switch {
 	case len(vips) == 0:
 		t.close()
@@ -76,6 +79,10 @@ func (t *tap) open(now time.Time) {
 	t.tracker = newTracker(table, salt, t.pacer)
 	for _, v := range t.vips {
 		v.gaplessSince = now
+		clear(v.served)
+		for _, counts := range v.ports {
+			counts.Sampled = false
+		}
 	}
 }
 
@@ -99,14 +106,22 @@ func (w *Watcher) Test() string {
 }
 
 func (t *tap) close() {
-	if t.socket != nil {
-		t.socket.Close()
-		t.deliveries.close()
+	switch {
+	case t.socket == nil:
+	case t.effort.look: // The kernel takes its time to close a packet socket, which must not delay the other capture.
+		go closeSockets(t.socket, t.deliveries)
+	default:
+		closeSockets(t.socket, t.deliveries)
 	}
 	t.deliveries = nil
 	t.socket = nil
 	t.tracker = nil
 	t.pacer = nil
+}
+
+func closeSockets(socket *capture.Socket, d *deliveries) {
+	socket.Close()
+	d.close()
 }
 
 // fail makes the tap blind for a while, unless err is nil.

@@ -175,12 +175,13 @@ type vip struct {
 	passesOnConnections bool          // DNAT or IPVS has a client's connection
 
 	lastLook lastLook
+	served   map[Port]bool // the ports that a look has seen served since its last pause
 }
 
 func newVIP(prefix netip.Prefix, request Request, now time.Time) *vip {
 	v := &vip{
 		prefix: prefix, mode: request.Mode, ports: map[Port]*PortReport{{}: {}}, fresh: true, gaplessSince: now,
-		answersDue: request.AnswersDue, answering: answeringPorts{}, listeners: &listeners{},
+		answersDue: request.AnswersDue, answering: answeringPorts{}, listeners: &listeners{}, served: map[Port]bool{},
 	}
 	for _, port := range request.Ports {
 		if port.Number != 0 {
@@ -293,6 +294,9 @@ func (s *session) step(requests map[netip.Prefix]Request) Reports {
 	var due []*vip
 	if len(s.captured) > 0 && !now.Before(s.nextPoll) {
 		s.tap.poll(now)
+		if s.effort.look {
+			s.tap.pauseIfServed(now)
+		}
 		s.nextPoll = now.Add(s.effort.poll)
 		if now.Add(s.effort.poll / 2).After(s.nextReport) {
 			s.nextReport = s.nextReport.Add(s.effort.report)
