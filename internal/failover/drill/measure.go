@@ -22,6 +22,10 @@ type measurement struct {
 
 	detected, withdrawn, takenOver, returned time.Time
 
+	served   map[port]bool // the ports at which a successor has served a client
+	unproven string        // a port at which nothing has shown that a successor serves
+	failing  outage        // of the clients at a successor
+
 	unannounced outage
 	sites       map[string]*siteReach // the sites from which path probes were answered
 	needed      bool                  // only victims can serve the service
@@ -59,7 +63,7 @@ func (o *outage) track(s *view.Service, down bool, limit time.Duration) bool {
 }
 
 func newMeasurement(d *drill, s *view.Service) *measurement {
-	m := &measurement{drill: d, conf: s.Model.Conf, sites: map[string]*siteReach{}}
+	m := &measurement{drill: d, conf: s.Model.Conf, sites: map[string]*siteReach{}, served: map[port]bool{}}
 	for _, node := range s.Model.Conf.Order {
 		state := s.Reported(node)
 		active := state.Announcing && state.Handover == cluster.HandoverNone
@@ -113,6 +117,12 @@ func (m *measurement) update(s *view.Service, plan *services.Decision, cover dns
 	if m.unannounced.track(s, noRoute, d.spec.RTO) {
 		overdue = "had no route"
 	}
+	if m.failing.track(s, m.observeClients(s), d.spec.RTO) && overdue == "" {
+		overdue = "failed its clients"
+	}
+	if d.ended.IsZero() {
+		m.unproven = m.firstUnprovenPort(s)
+	}
 	m.learnProbedVIPs(s)
 	for _, name := range slices.Sorted(maps.Keys(m.sites)) {
 		site := m.sites[name]
@@ -151,7 +161,7 @@ func (m *measurement) measureFailover(s *view.Service, plan *services.Decision, 
 	}
 }
 
-// measureSite reports that the site's probes of some VIP are lost.
+// measureSite reports that the site's probes of some VIP are lost, and that no served client contradicts them.
 func (m *measurement) measureSite(s *view.Service, site *siteReach) (lost bool) {
 	// A result that names a node that has withdrawn is stale: the loss has not been noticed yet.
 	announces := func(node string) bool { return s.Reported(node).Announcing }
@@ -166,7 +176,7 @@ func (m *measurement) measureSite(s *view.Service, site *siteReach) (lost bool) 
 			if path, _ := state.PathTo(vip); slices.Contains(vips, vip) {
 				answering = append(answering, path.Nodes...)
 				arrives := slices.ContainsFunc(path.Nodes, announces) || (len(path.Nodes) == 0 && path.Service.Answered())
-				lost = lost || !arrives || path.Service == cluster.ServiceLost
+				lost = lost || !arrives || (path.Service == cluster.ServiceLost && !m.isContradicted(&path))
 			}
 		}
 	}
@@ -207,6 +217,7 @@ func (m *measurement) measureReturn(s *view.Service, plan *services.Decision) {
 func (m *measurement) finish(now time.Time) {
 	m.complete = true
 	m.unannounced = outage{longest: m.unannounced.longestAt(now)}
+	m.failing = outage{longest: m.failing.longestAt(now)}
 	for _, site := range m.sites {
 		site.unreachable = outage{longest: site.unreachable.longestAt(now)}
 	}

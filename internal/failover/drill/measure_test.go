@@ -1,6 +1,8 @@
 package drill
 
 import (
+	"net/netip"
+	"strings"
 	"testing"
 	"time"
 
@@ -249,5 +251,48 @@ func TestReturnedServiceIsNoLongerMeasured(t *testing.T) {
 	}
 	if got := r.measured(); !cmp.Equal(got.Return, seconds(60)) || got.Sites[1].Detail != "" {
 		t.Errorf("%+v", got)
+	}
+}
+
+func TestPortsNeedEvidenceAtTheSuccessor(t *testing.T) {
+	vip := netip.MustParsePrefix("10.255.0.10/32")
+	for name, tt := range map[string]struct {
+		ports   string
+		probes  cluster.Path
+		clients cluster.ClientEvidence
+		want    string
+	}{
+		"probes connect":      {"ports: [80]", cluster.Path{Service: cluster.ServiceVerified}, cluster.ClientEvidence{}, control.DrillRTOMet},
+		"probes never passed": {"ports: [80]", cluster.Path{}, cluster.ClientEvidence{}, control.DrillRTOUnverified},
+		"clients fail":        {"ports: [80]", cluster.Path{}, cluster.ClientEvidence{Verdict: cluster.ClientsFailing}, control.DrillRTOMissed},
+		"clients are served behind a filter": {
+			"ports: [80]", cluster.Path{Service: cluster.ServiceLost, LostPorts: []uint16{80}},
+			cluster.ClientEvidence{Verdict: cluster.ClientsServed}, control.DrillRTOMet,
+		},
+		"no datagram": {"udp_ports: [80]", cluster.Path{}, cluster.ClientEvidence{}, control.DrillRTOUnverified},
+		"datagrams": {
+			"udp_ports: [80]", cluster.Path{}, cluster.ClientEvidence{UDP: true, Verdict: cluster.ClientsServed}, control.DrillRTOMet,
+		},
+	} {
+		r := newRig(t, strings.Replace(routed, "{name: atm,", "{name: atm, "+tt.ports+",", 1), "b2")
+		r.follow(drillOf("atm", "a1"))
+		successor := probing(active(), "a2")
+		if tt.clients.Verdict != "" {
+			tt.clients.VIP = vip
+			tt.clients.Port = 80
+			successor.SpotChecks = []cluster.SpotCheck{{ClientEvidence: tt.clients}}
+		}
+		prober := standby()
+		tt.probes.VIP = vip
+		tt.probes.Nodes = []string{"a2"}
+		prober.Paths = []cluster.Path{tt.probes}
+		r.says("a1", "atm", drilled())
+		r.says("a2", "atm", successor)
+		r.says("b1", "atm", prober)
+		r.measure(time.Second, "atm")
+		r.measure(2*drillRTO, "atm")
+		if got := r.drill.report(control.DrillCompleted).Report; got.Verdict != tt.want {
+			t.Errorf("%s: %s, want %s: %+v", name, got.Verdict, tt.want, got.Services)
+		}
 	}
 }

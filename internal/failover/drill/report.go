@@ -66,7 +66,7 @@ func (d *drill) serviceReport(name string, m *measurement) control.DrillService 
 	d.addEstimate(&r, m)
 	for _, n := range d.node.Model.Nodes {
 		if !slices.ContainsFunc(r.Sites, func(s control.DrillSite) bool { return s.Site == n.Site }) {
-			r.Sites = append(r.Sites, d.siteReport(n.Site, m.sites[n.Site]))
+			r.Sites = append(r.Sites, d.siteReport(n.Site, m))
 		}
 	}
 	return r
@@ -90,18 +90,31 @@ func (d *drill) addEstimate(r *control.DrillService, m *measurement) {
 	r.Assumed = fault.Assumed
 }
 
-func (d *drill) siteReport(name string, site *siteReach) control.DrillSite {
+func (d *drill) siteReport(name string, m *measurement) control.DrillSite {
+	site := m.sites[name]
+	rto := d.spec.RTO
+	failed := m.failing.longestAt(d.node.Now)
+	if failed >= rto {
+		return control.DrillSite{Site: name, Detail: "clients failed for " + failed.Round(time.Millisecond).String()}
+	}
 	if site == nil {
 		return control.DrillSite{Site: name, Unverified: true, Detail: "no path probe from this site was answered, before or during the drill"}
 	}
 	r := control.DrillSite{Site: name, Reachable: d.offset(site.reached), Node: site.answeredBy}
-	rto := d.spec.RTO
-	if gap := site.unreachable.longestAt(d.node.Now); gap >= rto {
+	switch gap := site.unreachable.longestAt(d.node.Now); {
+	case gap >= rto:
 		r.Detail = "unreachable for " + gap.Round(time.Millisecond).String()
 		if r.Reachable != nil && time.Duration(*r.Reachable) <= rto { // A recovery within the RTO does not count if a longer outage followed.
 			r.Reachable = nil
 			r.Node = ""
 		}
+	case r.Reachable == nil:
+	case failed > 0:
+		r.Unverified = true
+		r.Detail = "the route arrived, but clients failed for " + failed.Round(time.Millisecond).String()
+	case m.unproven != "":
+		r.Unverified = true
+		r.Detail = "the route arrived, but neither a service probe nor a client confirmed " + m.unproven
 	}
 	return r
 }
