@@ -151,11 +151,11 @@ func (r *Rollout) takeSteps(ctx context.Context) error {
 		return nil
 	}
 	want := r.expect(r.last)
-	before := want.unverified(r.last.status)
+	before := serviceNames(want.unverified(r.last.status))
 	if err := r.awaitAdditions(ctx); err != nil {
 		return err
 	}
-	after := want.unverified(r.last.status)
+	after := serviceNames(want.unverified(r.last.status))
 	if verified := slices.DeleteFunc(before, func(name string) bool { return slices.Contains(after, name) }); len(verified) > 0 {
 		r.Report(shortList(verified), "verified")
 	}
@@ -190,12 +190,20 @@ func (r *Rollout) startCluster(ctx context.Context) error {
 	return nil
 }
 
-// verdict returns the end of a step's report, which says whether probes confirm that clients are served.
+// verdict returns the end of a step's report, which says whether clients are shown to be served, or what is missing.
 func (r *Rollout) verdict() string {
-	if names := r.expect(r.last).unverified(r.last.status); names != nil {
-		return "; no probe confirms " + shortList(names)
+	return describeUnverified(r.expect(r.last).unverified(r.last.status))
+}
+
+func describeUnverified(all []*control.Service) string {
+	if len(all) == 0 {
+		return " and verified"
 	}
-	return " and verified"
+	text := "; no probe confirms " + shortList(serviceNames(all))
+	if first := all[0]; first.Summary != "" {
+		text += " (" + first.Name + ": " + first.Summary + ")"
+	}
+	return text
 }
 
 func (r *Rollout) takeStep(ctx context.Context, n *node) error {

@@ -47,6 +47,8 @@ func (e *expectation) unmet(now *control.Status) (outages, pending []string) {
 		before := old.service(&s)
 		if e.cluster != nil { // a new service or VIP harms nobody
 			s.Paths = slices.DeleteFunc(slices.Clone(s.Paths), func(p control.Path) bool { return old.byVIP[p.VIP] == nil })
+			atNewVIP := func(e control.Evidence) bool { return e.VIP.IsValid() && old.byVIP[e.VIP] == nil }
+			s.Evidence = slices.DeleteFunc(slices.Clone(s.Evidence), atNewVIP)
 		}
 		if before == nil && e.cluster != nil {
 			continue
@@ -99,20 +101,34 @@ func (e *expectation) unmetSessions(now *control.Status) (pending []string) {
 	return pending
 }
 
+// findOutage says why the clients of a service fail, or returns "". A service without a route counts at once, although
+// its state allows some time for a new active node: the rollout has outageLimit for that.
 func findOutage(s *control.Service) string {
-	switch {
-	case !slices.ContainsFunc(s.Holders, control.Holder.Reached):
+	if lacksRoute(s) {
 		return fmt.Sprintf("%s: no router has a route: %s", s.Name, s.Reason.Evidence)
-	case s.Paths.Has(control.PathUnreachable):
-		return s.Name + ": probes do not reach it"
+	}
+	if failures := s.Failures(); failures != nil {
+		return s.Name + ": " + failures[0].Sentence()
 	}
 	return ""
+}
+
+func lacksRoute(s *control.Service) bool {
+	return !slices.ContainsFunc(s.Holders, control.Holder.Reached)
+}
+
+// isShownByClients reports that every port of a path's VIP works, and that clients have shown this where probes cannot.
+// One site's clients are enough, as they are for the state.
+func isShownByClients(s *control.Service, path *control.Path) bool {
+	return s.Delivered() == control.DeliveryServed && slices.ContainsFunc(s.AllEvidence(), func(e control.Evidence) bool {
+		return e.VIP == path.VIP && (e.Basis == control.BasisClients || e.Basis == control.BasisDatagrams)
+	})
 }
 
 // unmetService returns the conditions that a service does not meet yet. before is nil in a new cluster.
 func (e *expectation) unmetService(s, before *control.Service, site string) (pending []string) {
 	for _, path := range s.Paths {
-		if !e.hasProbes || path.ServiceVerified {
+		if !e.hasProbes || path.ServiceVerified || isShownByClients(s, &path) {
 			continue
 		}
 		if path.State == control.PathUnverified && e.mustVerify(&path, before, site) {
@@ -153,16 +169,22 @@ func wasServiceVerified(before *control.Service, path *control.Path) bool {
 	})
 }
 
-// unverified names the services for which probes do not show that clients are served.
-func (e *expectation) unverified(now *control.Status) (names []string) {
+// unverified returns the services whose clients are not shown to be served.
+func (e *expectation) unverified(now *control.Status) (unverified []*control.Service) {
+	// A daemon of 0.5.0 calls a service up even if only its route is shown to work.
+	routeOnly := func(entry control.Evidence) bool { return entry.Basis == control.BasisRoute && e.hasPorts[entry.VIP] }
 	for i := range now.Services {
-		s := &now.Services[i]
-		shown := func(vip control.Paths) bool {
-			return slices.ContainsFunc(vip, func(p control.Path) bool { return p.ServiceVerified || (passed(p) && !e.hasPorts[p.VIP]) })
+		if s := &now.Services[i]; s.Delivered() != control.DeliveryServed || slices.ContainsFunc(s.AllEvidence(), routeOnly) {
+			unverified = append(unverified, s)
 		}
-		if s.Paths.Has(control.PathUnreachable) || slices.ContainsFunc(s.Paths.ByVIP(), func(vip control.Paths) bool { return !shown(vip) }) {
-			names = append(names, s.Name)
-		}
+	}
+	return unverified
+}
+
+func serviceNames(all []*control.Service) []string {
+	names := make([]string, len(all))
+	for i, s := range all {
+		names[i] = s.Name
 	}
 	return names
 }

@@ -85,7 +85,7 @@ func (e *expectation) unreached(now *control.Status, s *control.Service, old *ea
 	if i := slices.IndexFunc(now.Alarms, refused); i >= 0 {
 		return []string{fmt.Sprintf("%s: %s; %s", s.Name, now.Alarms[i].Detail, filter)}, nil
 	}
-	if !slices.ContainsFunc(s.Holders, control.Holder.Reached) {
+	if lacksRoute(s) {
 		return []string{findOutage(s)}, nil
 	}
 	add := func(isCertain bool, text string) {
@@ -95,11 +95,15 @@ func (e *expectation) unreached(now *control.Status, s *control.Service, old *ea
 			doubtful = append(doubtful, s.Name+": "+text)
 		}
 	}
+	failures := s.Failures()
 	for _, p := range paths {
+		i := slices.IndexFunc(failures, func(f control.Evidence) bool { return f.VIP == p.VIP && f.Site == p.Site })
 		switch {
-		case p.Port != 0:
-			add(true, fmt.Sprintf("port %d of %s accepts no connections; does the load balancer listen there?", p.Port, p.VIP.Addr()))
-		case !e.hasProbes, p.ServiceVerified: // probes are off, or confirm the service
+		case i >= 0 && failures[i].Basis == control.BasisPortRefused:
+			add(true, fmt.Sprintf("port %d of %s accepts no connections; does the load balancer listen there?", failures[i].Port, p.VIP.Addr()))
+		case i >= 0 && p.State != control.PathUnreachable: // an unreachable path has better advice below
+			add(true, failures[i].Sentence())
+		case !e.hasProbes, p.ServiceVerified, isShownByClients(s, &p): // probes are off, or the service is confirmed
 		case !passed(p):
 			isCertain := old.routeProbes[p.Site] || p.State == control.PathUnreachable
 			add(isCertain, fmt.Sprintf("no probe from site %s reaches %s; %s", p.Site, p.VIP, filter))

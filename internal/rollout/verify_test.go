@@ -101,3 +101,45 @@ func TestNewVIPs(t *testing.T) {
 		}
 	}
 }
+
+// The state comes from the daemon's evidence, whatever the probes of the paths suggest.
+func TestEvidenceDecides(t *testing.T) {
+	vip := netip.MustParsePrefix("10.255.0.1/32")
+	with := func(path control.Path, delivery control.Delivery, state control.ServiceState, basis control.Basis) *control.Status {
+		status := healthy()
+		path.VIP = vip
+		s := &status.Services[0]
+		s.Paths = control.Paths{path}
+		s.Delivery = delivery
+		s.Summary = "why"
+		s.Evidence = []control.Evidence{{VIP: vip, Port: 443, State: state, Basis: basis}}
+		return status
+	}
+	probed := control.Path{State: control.PathReached, ServiceVerified: true}
+	filtered := control.Path{State: control.PathReached, Port: 443}
+	const missing = "; no probe confirms atm (atm: why)"
+	for name, c := range map[string]struct {
+		now     *control.Status
+		outages int
+		verdict string
+	}{
+		"clients are served behind a filter": {with(filtered, control.DeliveryServed, control.StateUp, control.BasisClients), 0, " and verified"},
+		"clients fail although probes pass":  {with(probed, control.DeliveryFailed, control.StateDown, control.BasisClientsFail), 1, missing},
+		"no client has come": {
+			with(probed, control.DeliveryUnverified, control.StateUnverified, control.BasisNoDatagram), 0, missing,
+		},
+	} {
+		before := with(probed, control.DeliveryServed, control.StateUp, control.BasisServiceProbe)
+		want := expectation{digest: "new", before: before, cluster: before, hasProbes: true, hasPorts: map[netip.Prefix]bool{vip: true}}
+		outages, pending := want.unmet(c.now)
+		if verdict := describeUnverified(want.unverified(c.now)); len(outages) != c.outages || pending != nil || verdict != c.verdict {
+			t.Errorf("%s: %q, %q, %q", name, outages, pending, verdict)
+		}
+		empty := healthy()
+		empty.Services = nil
+		want.before = empty
+		if certain, doubtful := want.unreachedNew(c.now); len(certain) != c.outages || doubtful != nil {
+			t.Errorf("%s, as a new service: %q, %q", name, certain, doubtful)
+		}
+	}
+}
