@@ -40,7 +40,7 @@ func (a *overrideFlags) command(
 		cmd.ValidArgsFunction = completeArgument(names)
 	}
 	cmd.Flags().StringVar(&a.why, "why", "", "reason, shown in the audit journal and the status")
-	cmd.Flags().DurationVar(&a.wait, "wait", 0, "wait this long for completion; exit with status 1 on timeout")
+	cmd.Flags().DurationVar(&a.wait, "wait", 0, "wait this long for completion; exit with status 1 on failure or timeout")
 	if lasting {
 		cmd.Flags().DurationVar(&a.last, "for", 0, "duration of the override; until cleared by default")
 	}
@@ -73,6 +73,7 @@ func (a *overrideFlags) send(cmd *cobra.Command, i control.Intent) error {
 	}
 	w := waiter{client: c, before: &before, subject: i.Subject, target: i.Arg, drain: i.Kind == "drain" && !i.Clear}
 	w.shift = i.Kind == control.KindShift
+	w.failback = i.Kind == "failback"
 	failure := ": not done"
 	if w.drain {
 		failure = ": not safe to stop"

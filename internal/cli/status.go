@@ -28,7 +28,8 @@ section to see all of it. -o wide has more columns. The exit status is 1 when an
 has an alarm.
 
 "paths" shows which node each site's path probes reach for each VIP, and the
-unfinished handovers. "unverified" means that there is no probe result.
+unfinished handovers. A service is "unverified" while neither a probe nor a client shows
+that each of its ports works; its note says what is missing.
 
 "names" shows the DNS server, and the state of each site for each steered name.
 
@@ -197,13 +198,18 @@ func printServices(p page, s control.Status, list bool) {
 		return slices.Index(statesWorstFirst(), a.State) - slices.Index(statesWorstFirst(), b.State)
 	})
 	var odd, rows [][]string
+	unverified := 0
 	for i := range all {
 		svc := &all[i]
 		row := []string{svc.Name, cmp.Or(string(svc.State), "-"), holderNames(svc.Holders), roleHere(svc, s.Node), svc.Summary}
 		if p.wide() {
 			row[4] = prose.Join("; ", svc.Summary, string(svc.Reason.Code)+": "+svc.Reason.Evidence)
 		}
-		if svc.Odd() || svc.State == control.StateDown || svc.State == control.StateDegraded {
+		if svc.State == control.StateUnverified {
+			unverified++
+		}
+		lacksEvidence := svc.State == control.StateUnverified && unverified <= maxListedRows && s.Shadow == nil
+		if svc.Odd() || svc.State == control.StateDown || svc.State == control.StateDegraded || lacksEvidence {
 			odd = append(odd, row)
 		} else {
 			rows = append(rows, row)

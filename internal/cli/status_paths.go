@@ -1,7 +1,9 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -17,15 +19,17 @@ func printPaths(p page, all []control.Service, list bool) {
 	for i := range all {
 		for _, paths := range all[i].Paths.ByVIP() {
 			total++
-			row := []string{paths[0].VIP.String(), all[i].Name, verifiedText(paths), pathsText(paths)}
-			if paths.Has(control.PathUnreachable) {
+			verified := verifiedText(&all[i], paths)
+			row := []string{paths[0].VIP.String(), all[i].Name, verified, pathsText(paths)}
+			fails := slices.ContainsFunc(all[i].Failures(), func(e control.Evidence) bool { return e.VIP == paths[0].VIP })
+			if paths.Has(control.PathUnreachable) || (fails && len(all[i].Holders) > 0) {
 				unreachable = append(unreachable, row)
 				continue
 			}
-			if paths.Verification() == control.Unverified {
+			if verified == notVerified {
 				unverified++
 			}
-			if list || paths.Has(control.PathReached) || paths.Verification() != control.Unverified {
+			if list || paths.Has(control.PathReached) || verified != notVerified {
 				others = append(others, row)
 			}
 		}
@@ -48,11 +52,44 @@ func printPaths(p page, all []control.Service, list bool) {
 	fmt.Fprintln(p)
 }
 
-func verifiedText(paths control.Paths) string {
-	if v := paths.Verification(); v != control.Unverified {
-		return string(v)
+const notVerified = "no"
+
+// verifiedText says how far the evidence confirms one VIP of a service: "service" if service probes from every site
+// connect to every port, "clients" if every port is shown to work and clients have shown some, and otherwise "route" or "no".
+func verifiedText(s *control.Service, paths control.Paths) string {
+	evidence := slices.DeleteFunc(slices.Clone(s.AllEvidence()), func(e control.Evidence) bool { return e.VIP != paths[0].VIP })
+	byClients := func(e control.Evidence) bool {
+		return e.Basis == control.BasisClients || e.Basis == control.BasisDatagrams
 	}
-	return "no"
+	byServiceProbes := !slices.ContainsFunc(evidence, func(e control.Evidence) bool { return e.Basis != control.BasisServiceProbe })
+	switch {
+	case len(evidence) == 0, slices.ContainsFunc(evidence, func(e control.Evidence) bool { return e.Fails() }):
+		return notVerified
+	case byServiceProbes:
+		return string(control.ServiceVerified)
+	case s.Delivered() == control.DeliveryServed && slices.ContainsFunc(evidence, byClients):
+		return "clients"
+	case paths.Verification() == control.Unverified:
+		return notVerified
+	default:
+		return string(control.RouteVerified)
+	}
+}
+
+// printEvidence shows what the state of a service rests on, for each VIP and site.
+func printEvidence(p page, s *control.Service) {
+	var rows [][]string
+	for _, e := range s.AllEvidence() {
+		vip := "-"
+		if e.VIP.IsValid() {
+			vip = e.VIP.String()
+		}
+		row := []string{vip, cmp.Or(e.Site, "-"), string(e.State), e.Detail}
+		if len(rows) == 0 || !slices.Equal(rows[len(rows)-1], row) { // what holds for the whole VIP is the same for each port
+			rows = append(rows, row)
+		}
+	}
+	tableOrSummary(p, "VIP FROM-SITE STATE EVIDENCE", rows, true, "")
 }
 
 func pathsText(paths control.Paths) string {

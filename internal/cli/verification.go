@@ -1,7 +1,7 @@
 package cli
 
 import (
-	"fmt"
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -10,81 +10,141 @@ import (
 	"rhid/internal/api/control"
 )
 
-// How long --wait lets probe results catch up with the routes.
+// How long --wait lets the evidence catch up with the routes.
 const (
+	clientsGrace       = 8 * time.Second // a new active node has to see a client first
 	staleResultGrace   = 3 * time.Second
 	missingResultGrace = 500 * time.Millisecond // short, because behind a firewall none will come
 )
 
-// verification is what path probes show about the announced services that a command affects.
+// verification sums up the daemon's evidence for the services that a command affects. It judges nothing by itself.
 type verification struct {
-	shadow   bool // nothing was announced
-	services int
-	verified int // services whose ports accept connections from every site
-	reached  int // paths that end at an announcing node
+	shadow bool // nothing was announced
 
-	// The remaining paths are described in one sentence each.
-	unreachable, stale, missing []string
+	served  int             // the services whose clients are shown to be served
+	bases   []control.Basis // what shows that
+	siteGap string          // names a site that has no evidence for one of them
+
+	// The other services are described in one sentence each.
+	failing, unverified []string
 }
 
 func verify(affected []control.Service) verification {
 	var v verification
 	for i := range affected {
 		s := &affected[i]
-		if len(s.Holders) == 0 {
-			continue
-		}
-		v.services++
-		if s.Verified == control.ServiceVerified {
-			v.verified++
-		}
-		for _, path := range s.Paths {
-			probes := fmt.Sprintf("%s: path probes of %s%s", s.Name, path.VIP, prefixed(" from site ", path.Site))
-			switch {
-			case path.Port != 0:
-				v.unreachable = append(v.unreachable, fmt.Sprintf("%s: port %d of %s accepts no connections", s.Name, path.Port, path.VIP))
-			case path.State == control.PathUnreachable:
-				v.unreachable = append(v.unreachable, probes+" reach no node")
-			case path.State != control.PathReached && !path.ServiceVerified:
-				v.missing = append(v.missing, probes+" have no result")
-			case slices.ContainsFunc(path.Nodes, func(node string) bool { return !announces(s, node) }):
-				v.stale = append(v.stale, probes+" last reached "+strings.Join(path.Nodes, ", "))
-			default:
-				v.reached++
-			}
+		switch failure, stale := describeFailure(s), describeStale(s); {
+		case failure != "":
+			v.failing = append(v.failing, failure)
+		case len(s.Holders) == 0: // it is drained
+		case stale != "":
+			v.unverified = append(v.unverified, stale)
+		case s.Delivered() != control.DeliveryServed:
+			v.unverified = append(v.unverified, s.Name+": "+cmp.Or(s.Summary, "no probe confirms it")+"; check from a client")
+		default:
+			v.addServed(s)
 		}
 	}
 	return v
 }
 
-// grace returns how long to wait for the probes to give a better result.
-func (v verification) grace(s *control.Status) time.Duration {
-	sendsProbes := func(n control.Node) bool { return slices.Contains(n.Capabilities, cluster.CapabilityPathProbes) }
-	switch {
-	case len(v.stale) > 0:
-		return staleResultGrace
-	case len(v.missing) > 0 && s.Cluster != nil && slices.ContainsFunc(s.Cluster.Nodes, sendsProbes):
-		return missingResultGrace
-	default:
-		return 0
+func (v *verification) addServed(s *control.Service) {
+	v.served++
+	for _, e := range s.AllEvidence() {
+		if e.State != control.StateUp {
+			v.siteGap = cmp.Or(v.siteGap, s.Name+": "+e.Sentence())
+		} else if !slices.Contains(v.bases, e.Basis) {
+			v.bases = append(v.bases, e.Basis)
+		}
 	}
 }
 
+// describeFailure says where the clients of a service fail, or returns "".
+func describeFailure(s *control.Service) string {
+	if failures := s.Failures(); failures != nil {
+		return s.Name + ": " + failures[0].Sentence()
+	}
+	return ""
+}
+
+// describeStale names evidence from before a move, which proves nothing about the new active node. It returns "" if there is none.
+func describeStale(s *control.Service) string {
+	for _, e := range s.AllEvidence() {
+		if e.State == control.StateUp && slices.ContainsFunc(e.Nodes, func(node string) bool { return !announces(s, node) }) {
+			return s.Name + ": the last result is from before the move: " + e.Sentence()
+		}
+	}
+	return ""
+}
+
+// evidenceGrace returns how long to wait for better evidence about a service. before is nil for a new service.
+// The wait is long only for evidence that is likely to come, because the service had it before the command.
+func evidenceGrace(s, before *control.Service, status *control.Status) time.Duration {
+	if len(s.Holders) == 0 {
+		return 0
+	}
+	var grace time.Duration
+	if describeStale(s) != "" {
+		grace = staleResultGrace
+	}
+	sendsProbes := func(n control.Node) bool { return slices.Contains(n.Capabilities, cluster.CapabilityPathProbes) }
+	isProbed := slices.ContainsFunc(clusterOf(status).Nodes, sendsProbes)
+	wasServed := before != nil && before.Delivered() == control.DeliveryServed
+	for _, e := range s.AllEvidence() {
+		switch {
+		case e.State != control.StateUnverified:
+		case wasServed && s.Delivered() == control.DeliveryUnverified:
+			return clientsGrace
+		case isProbed && (before == nil || wasUp(before, &e)):
+			grace = staleResultGrace
+		case isProbed:
+			grace = max(grace, missingResultGrace)
+		}
+	}
+	return grace
+}
+
+// wasUp reports whether the port and site of an entry were shown to work earlier.
+func wasUp(before *control.Service, e *control.Evidence) bool {
+	return slices.ContainsFunc(before.AllEvidence(), func(old control.Evidence) bool {
+		return old.State == control.StateUp && old.VIP == e.VIP && old.Site == e.Site && old.Port == e.Port && old.UDP == e.UDP
+	})
+}
+
 func (v verification) String() string {
+	services := count(v.served, "service")
+	isNoProbe := func(b control.Basis) bool { return b != control.BasisServiceProbe && b != control.BasisRoute }
 	switch {
 	case v.shadow:
 		return "unverified: the daemon runs in shadow mode, and announces nothing"
-	case len(v.unreachable) > 0:
-		return "unreachable: " + firstAndCount(v.unreachable)
-	case v.services == 0:
+	case len(v.failing) > 0:
+		return "unreachable: " + firstAndCount(v.failing)
+	case len(v.unverified) > 0:
+		return "unverified: " + firstAndCount(v.unverified)
+	case v.served == 0:
 		return "unverified: this node has no announced VIP to probe for this command"
-	case v.reached+len(v.stale) == 0:
-		return "unverified: no path probe results; check from a client"
-	case len(v.stale)+len(v.missing) > 0:
-		return "unverified: " + firstAndCount(slices.Concat(v.stale, v.missing))
-	case v.verified == v.services:
-		return "verified: service probes from every site connect to " + count(v.services, "service")
+	case v.siteGap != "":
+		return "verified: " + services + ", by " + describeBases(v.bases) + "; but not from every site: " + v.siteGap
+	case slices.ContainsFunc(v.bases, isNoProbe):
+		return "verified: " + services + ", by " + describeBases(v.bases)
+	case slices.Contains(v.bases, control.BasisRoute):
+		return "verified: path probes from every site reach " + services
 	default:
-		return "verified: path probes from every site reach " + count(v.services, "service")
+		return "verified: service probes from every site connect to " + services
 	}
+}
+
+func describeBases(bases []control.Basis) string {
+	names := map[control.Basis]string{
+		control.BasisServiceProbe: "service probes",
+		control.BasisClients:      "served clients",
+		control.BasisDatagrams:    "arriving datagrams",
+		control.BasisRoute:        "path probes",
+		control.BasisHealthChecks: "health checks",
+	}
+	texts := make([]string, len(bases))
+	for i, basis := range bases {
+		texts[i] = cmp.Or(names[basis], string(basis))
+	}
+	return strings.Join(texts, " and ")
 }

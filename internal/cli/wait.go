@@ -16,21 +16,27 @@ import (
 	"rhid/services"
 )
 
-// waiter implements --wait: it follows the services that a command affects until their routes are in place.
+// waiter implements --wait: it follows the services that a command affects until their routes are in place, and finds
+// out whether the command has had its effect.
 type waiter struct {
-	client  *controlhttp.Client
-	before  *control.Status // the status before the command
-	subject string          // as in an intent
-	target  string          // the node or site:NAME of a switch
-	drain   bool            // wait only until the subject can be stopped
-	shift   bool            // wait for the last step of a traffic shift
+	client   *controlhttp.Client
+	before   *control.Status // the status before the command
+	subject  string          // as in an intent
+	target   string          // the node or site:NAME of a switch
+	drain    bool            // wait only until the subject can be stopped
+	shift    bool            // wait for the last step of a traffic shift
+	failback bool            // wait until the nodes that were held back have returned
+
+	beforeByName map[string]*control.Service // see earlier
+	oldStepDowns map[string]*control.Alarm   // the step-downs that have lasted since before the command
 
 	// As of the last poll:
 	status   control.Status
 	affected []control.Service
+	undone   []string // the moves that have failed since the command
 }
 
-// wait reports progress on stderr, and returns what the path probes show at the end.
+// wait reports progress on stderr, and returns what the evidence shows at the end.
 func (w *waiter) wait(cmd *cobra.Command, limit time.Duration, failure string) (verification, error) {
 	var result verification
 	if w.before.Shadow != nil {
@@ -40,8 +46,8 @@ func (w *waiter) wait(cmd *cobra.Command, limit time.Duration, failure string) (
 		return verification{shadow: true}, nil
 	}
 	reporter := progress{out: cmd.ErrOrStderr()}
-	deadline := time.Now().Add(limit)
-	lastPending := time.Now()
+	began := time.Now()
+	lastPending := began
 	err := pollUntil(cmd, limit, failure, func() ([]string, error) {
 		pending, err := w.poll(cmd.Context())
 		if err != nil {
@@ -53,10 +59,15 @@ func (w *waiter) wait(cmd *cobra.Command, limit time.Duration, failure string) (
 			reporter.report(pending, now)
 			return pending, nil
 		}
-		// Probe results lag behind the routes. Wait briefly for them, but never fail the command for their absence.
+		if len(w.undone) > 0 { // waiting cannot help: the node is not tried again without another command
+			cmd.PrintErrf("%s:\n  %s\n", failure, firstAndCount(w.undone))
+			return nil, &exitError{exitNo, nil}
+		}
+		// The evidence lags behind the routes. Wait briefly for it, but never fail the command for its absence.
 		result = verify(w.affected)
-		if now.Sub(lastPending) < result.grace(&w.status) && deadline.Sub(now) > pollInterval {
-			return []string{"path probes have not confirmed the routes yet"}, nil
+		mayChange := now.Sub(lastPending) < w.grace() || (w.failback && now.Sub(began) < failbackGrace)
+		if mayChange && limit-now.Sub(began) > pollInterval {
+			return []string{"neither probes nor clients have confirmed the routes yet"}, nil
 		}
 		return nil, nil
 	})
@@ -78,7 +89,7 @@ func (w *waiter) poll(ctx context.Context) (pending []string, err error) {
 		return nil, err
 	}
 	if w.drain {
-		return w.unreachableMoves(), nil
+		return w.failingServices(), nil
 	}
 	for i := range w.affected {
 		s := &w.affected[i]
@@ -86,11 +97,14 @@ func (w *waiter) poll(ctx context.Context) (pending []string, err error) {
 		if err != nil {
 			return nil, err
 		}
-		pending = append(pending, refusal...)
-		pending = append(pending, unsettled(s)...)
-		pending = append(pending, w.pendingShift(s)...)
+		unable, err := w.unableToFailBack(ctx, s)
+		if err != nil {
+			return nil, err
+		}
+		pending = append(pending, slices.Concat(refusal, unable, unsettled(s), w.pendingShift(s))...)
 	}
-	return append(pending, w.unreachableMoves()...), w.checkShiftInForce()
+	pending = append(pending, w.followStepDowns()...)
+	return append(pending, w.failingServices()...), w.checkShiftInForce()
 }
 
 func (w *waiter) selectAffected(ctx context.Context) error {
@@ -133,27 +147,14 @@ func (w *waiter) targetRefusal(ctx context.Context, s *control.Service) ([]strin
 	explanation, err := w.client.Explain(ctx, s.Name)
 	for _, c := range explanation.Decision.Candidates {
 		if target.hasNode(c.Node) {
-			return []string{fmt.Sprintf("%s: %s is not elected: %s", s.Name, c.Node, cmp.Or(c.Reason.Evidence, string(c.Reason.Code)))}, nil
+			return []string{fmt.Sprintf("%s: %s is not elected: %s", s.Name, c.Node, plainEvidence(c.Reason))}, nil
 		}
 	}
 	return nil, err
 }
 
-// unreachableMoves lists the unreachable VIPs of the services that the command has moved.
-// An outage of another service must not hold up maintenance.
-func (w *waiter) unreachableMoves() []string {
-	previous := make(map[string]string, len(w.before.Services))
-	for i := range w.before.Services {
-		previous[w.before.Services[i].Name] = holderNames(w.before.Services[i].Holders)
-	}
-	var moved []control.Service
-	for _, s := range w.affected {
-		if w.target != "" || holderNames(s.Holders) != previous[s.Name] {
-			moved = append(moved, s)
-		}
-	}
-	return verify(moved).unreachable
-}
+// plainEvidence returns a reason's evidence, or its code if it has none.
+func plainEvidence(r services.Reason) string { return cmp.Or(r.Evidence, string(r.Code)) }
 
 // unsettled lists how the routes of a service still differ from its election.
 func unsettled(s *control.Service) []string {
@@ -162,7 +163,7 @@ func unsettled(s *control.Service) []string {
 		pending = append(pending, fmt.Sprintf("%s: %s is waiting to fail back: %s", s.Name, node, s.Election.Returning[node]))
 	}
 	for _, node := range s.Election.Elected {
-		if !slices.ContainsFunc(s.Holders, func(h control.Holder) bool { return h.Node == node && h.Exported > 0 }) {
+		if !slices.ContainsFunc(s.Holders, func(h control.Holder) bool { return h.Node == node && h.Reached() }) {
 			pending = append(pending, fmt.Sprintf("%s: no router has the route of %s yet", s.Name, node))
 		}
 	}

@@ -30,11 +30,16 @@ func (s *scripted) Status(context.Context) (control.Status, error) {
 	return control.Status{Services: s.states[n-1 : n]}, nil
 }
 
-// activeOn returns a service that site b reaches at a node, and site a as given.
+// activeOn returns a service of a 0.5.0 daemon that site b reaches at a node, and site a as given.
 func activeOn(node string, stateFromA control.PathState, reachedFromA ...string) control.Service {
 	vip := netip.MustParsePrefix("10.255.0.10/32")
+	state := control.StateUp
+	if stateFromA == control.PathUnreachable {
+		state = control.StateDegraded
+	}
 	return control.Service{
-		Name: "atm", Holders: []control.Holder{{Node: node, Exported: 1, Of: 1}},
+		State: state,
+		Name:  "atm", Holders: []control.Holder{{Node: node, Exported: 1, Of: 1}},
 		Election: &control.Election{Candidates: []string{"a1", "b1"}, Elected: []string{node}},
 		Paths: control.Paths{
 			{VIP: vip, Site: "a", State: stateFromA, Nodes: reachedFromA},
@@ -43,8 +48,8 @@ func activeOn(node string, stateFromA control.PathState, reachedFromA ...string)
 	}
 }
 
-func TestWaitResult(t *testing.T) {
-	const probes = "atm: path probes of 10.255.0.10/32 from site a "
+func TestWaitResultWithAnOlderDaemon(t *testing.T) {
+	const probes = "atm: 10.255.0.10/32 from site a: "
 	const verified = "verified: path probes from every site reach 1 service"
 	done := activeOn("b1", control.PathReached, "b1")
 	stale := activeOn("b1", control.PathReached, "a1")
@@ -63,11 +68,16 @@ func TestWaitResult(t *testing.T) {
 	}{
 		{"guarded withdrawal", states{guarded, guarded, done}, time.Minute, "waiting: atm: a1 has withdrawn it: probing\n", verified},
 		{"probes catch up", states{stale, done}, time.Minute, "", verified},
-		{"no time to catch up", states{stale}, 0, "", "unverified: " + probes + "last reached a1"},
-		{"firewall", states{activeOn("b1", control.PathUnverified)}, 0, "", "unverified: " + probes + "have no result"},
+		{
+			"no time to catch up", states{stale}, 0, "",
+			"unverified: atm: the last result is from before the move: 10.255.0.10/32 from site a: the route leads to a1",
+		},
+		{
+			"firewall", states{activeOn("b1", control.PathUnverified)}, 0, "",
+			"verified: 1 service, by path probes; but not from every site: " + probes + "no probe confirms it",
+		},
 		{"blocked", states{blocked}, 0, "not done after 0s:\n  atm: a1 still announces it (blocked): no path\n", ""},
-		{"moved and unreachable", states{activeOn("b1", control.PathUnreachable)}, 0, probes + "reach no node\n", ""},
-		{"unreachable and not moved", states{activeOn("a1", control.PathUnreachable)}, 0, "", "unreachable: " + probes + "reach no node"},
+		{"moved and unreachable", states{activeOn("b1", control.PathUnreachable)}, 0, probes + "the path probes reach no node\n", ""},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			var stderr bytes.Buffer

@@ -91,7 +91,7 @@ func (q *queries) Foresee(ctx context.Context, failures []string) (services.Outl
 	if err != nil {
 		return services.Outlook{}, err
 	}
-	cfg.AddRecovery(&out, doctor.Unverified(&status))
+	cfg.AddRecovery(&out, doctor.WithoutPathProbes(&status))
 	out.Names, err = steering.Forecast(cfg, before, after, reports)
 	return out, err
 }

@@ -87,14 +87,14 @@ func (o *slowestOutage) report(r *report, severity control.FindingSeverity, caus
 
 // reportWaitWithoutProbes adds a second estimate of the wait after a silent host, if that wait is longer for the
 // services whose path probes do not pass.
-func reportWaitWithoutProbes(r *report, cfg *config.Config, unverified map[string]bool) {
+func reportWaitWithoutProbes(r *report, cfg *config.Config, unprobed map[string]bool) {
 	var configured, actual slowestOutage
 	for _, s := range cfg.Parts() {
 		if len(s.Order) < 2 {
 			continue
 		}
 		configured.consider(s.Name, cfg.Recovery(&s, s.Order[0], s.Order[1]).SilentHost)
-		if unverified[s.Name] || unverified[s.Of()] {
+		if unprobed[s.Name] || unprobed[s.Of()] {
 			actual.consider(s.Name, cfg.SilentHostWithoutProbes(&s, s.Order[0], s.Order[1]))
 		}
 	}
@@ -124,6 +124,7 @@ func Cluster(status *control.Status, cfg *config.Config, differences map[string]
 	for _, group := range control.GroupAlarms(status.Alarms, status.Node) {
 		reportAlarms(&r, &group, cfg)
 	}
+	reportStates(&r, status)
 	if status.Cluster == nil {
 		return r.public()
 	}
@@ -142,30 +143,59 @@ func Cluster(status *control.Status, cfg *config.Config, differences map[string]
 			r.warn("override", undo, "%s of %s, by %s, limits what can take over", override.Kind, override.Subject, override.Who)
 		}
 	}
-	unverified := Unverified(status)
+	reportMissingPathProbes(&r, status, cfg)
+	return r.public()
+}
+
+// reportStates reports the services that the daemon does not find served. A failure that has a critical alarm is left to that.
+func reportStates(r *report, status *control.Status) {
+	alarmed := map[string]bool{}
+	for i := range status.Alarms {
+		if a := &status.Alarms[i]; a.Drill || control.Severity(a.Code) == control.Critical {
+			alarmed[a.Service] = true
+		}
+	}
+	for i := range status.Services {
+		s := &status.Services[i]
+		explain := "rhid explain " + Quote(s.Name)
+		switch failures := s.Failures(); {
+		case alarmed[s.Name], status.Shadow != nil:
+		case failures != nil:
+			r.problem("not-served", explain, "service %s is %s: %s", s.Name, cmp.Or(s.State, control.StateDown), failures[0].Sentence())
+		case s.State == control.StateUnverified:
+			r.warn("unverified", explain+" # and connect from a client", "nothing shows that service %s works: %s", s.Name, s.Summary)
+		}
+	}
+}
+
+// reportMissingPathProbes reports the services that would fail over late. Served clients do not make up for path probes.
+func reportMissingPathProbes(r *report, status *control.Status, cfg *config.Config) {
+	unprobed := WithoutPathProbes(status)
 	correction := acceptFromNodes("udp", cfg.Cluster.ProbePort)
 	if slices.ContainsFunc(status.Services, func(s control.Service) bool { return s.Verified != "" && s.Verified != control.Unverified }) {
 		correction = "rhid config router # probes reach other VIPs, so compare the routers' filters with it"
 	}
+	own := report{node: r.node} // with a limit of its own, because reportStates uses the same code
 	for i := range status.Services {
-		if s := &status.Services[i]; unverified[s.Name] {
-			r.warn("unverified", correction,
+		if s := &status.Services[i]; unprobed[s.Name] {
+			own.warn("unverified", correction,
 				"no path probe confirms the route of service %s, so a black hole or a silent host is found late or not at all", s.Name)
 		}
 	}
-	reportWaitWithoutProbes(&r, cfg, unverified)
-	return r.public()
+	r.findings = append(r.findings, own.findings...)
+	reportWaitWithoutProbes(r, cfg, unprobed)
 }
 
-// Unverified returns the announced services whose route no path probe confirms.
-func Unverified(status *control.Status) map[string]bool {
-	unverified := map[string]bool{}
+// WithoutPathProbes returns the announced services whose route no path probe confirms. That decides how soon a fault
+// would be noticed, and says nothing about their state.
+func WithoutPathProbes(status *control.Status) map[string]bool {
+	unprobed := map[string]bool{}
 	for i := range status.Services {
 		if s := &status.Services[i]; len(s.Holders) > 0 && !s.Remote && s.Paths.Has(control.PathUnverified) {
-			unverified[s.Name] = true
+			unprobed[s.Name] = true
 		}
 	}
-	return unverified
+	return unprobed
 }
 
 func checkNode(r *report, status *control.Status, n *control.Node, differences map[string]string) {

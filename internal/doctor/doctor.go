@@ -1,4 +1,4 @@
-// Package doctor finds what would keep a failover from working. Its checks of the host only read, and are
+// Package doctor finds what would keep a failover from working. Its checks of the host change nothing, and are
 // the one source of `rhid doctor`, the warnings of `rhid config check` and the `host` alarm.
 package doctor
 
@@ -154,7 +154,8 @@ func Conclude(d *control.Diagnosis) {
 		return cmp.Or(slices.Index(order, a.Severity)-slices.Index(order, b.Severity), cmp.Compare(a.Node, b.Node))
 	})
 	slices.Sort(d.Nodes)
-	d.Findings = append([]control.Finding{}, slices.CompactFunc(d.Findings, func(a, b control.Finding) bool { return reflect.DeepEqual(a, b) })...)
+	same := func(a, b control.Finding) bool { return reflect.DeepEqual(a, b) }
+	d.Findings = append([]control.Finding{}, slices.CompactFunc(d.Findings, same)...)
 	d.Nodes = append([]string{}, d.Nodes...)
 	d.OK = len(d.Findings) == 0 || d.Findings[0].Severity != control.SeverityProblem
 }
