@@ -65,7 +65,11 @@ func (w *alarmWatch) run(ctx context.Context) error {
 		firing := map[alarmKey]control.Alarm{}
 		for _, a := range current {
 			k := alarmKey{code: a.Code, what: a.What, drill: a.Drill}
-			if raised[k].Code == "" && firing[k].Code == "" {
+			if firing[k].Code != "" {
+				continue
+			}
+			// A new cause is recorded as another beginning, so that the notifications follow its advice.
+			if raised[k].Code == "" || raised[k].Cause != a.Cause {
 				w.journal.record(slog.LevelWarn, changed(a, "begins"))
 			}
 			firing[k] = a

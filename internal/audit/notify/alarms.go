@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"rhid/internal/alarm"
 	"rhid/internal/api/control"
 )
 
@@ -22,14 +23,22 @@ const (
 // trackedAlarm merges the reports of one alarm by several nodes.
 type trackedAlarm struct {
 	Alert
-	raisedBy map[string]bool
-	lastSent time.Time // by this node
+	raisedBy  map[string]*control.Event // each node's latest report
+	changedAt time.Time                 // when this node saw the alarm begin, end or change its cause
+	lastSent  time.Time                 // by this node
+
+	notifiedCause alarm.Cause // whose advice the receiver has
+	updatedAt     time.Time   // when this node last sent new advice
 }
 
 func (a *trackedAlarm) clear(node string, at time.Time) {
-	if a.raisedBy[node] && at.After(a.Ends) { // never before Began, whatever the nodes' clocks say
+	if a.raisedBy[node] == nil {
+		return
+	}
+	if at.After(a.Ends) { // never before Began, whatever the nodes' clocks say
 		a.Ends = at
 	}
+	a.changedAt = time.Now()
 	delete(a.raisedBy, node)
 }
 
@@ -45,6 +54,9 @@ func (n *Notifier) trackAlarms(e *control.Event) {
 		n.updateAlarm(e)
 	case e.Kind == "notice" && e.Subject == n.conf.Name:
 		n.setNotified(e.Detail, e.What, e.Time)
+		if a := n.alarms[e.Detail]; a != nil && e.Alarm != nil {
+			a.notifiedCause = e.Alarm.Cause
+		}
 	case e.Kind == "service":
 		n.updateAnnouncers(e)
 	}
@@ -54,20 +66,23 @@ func (n *Notifier) updateAlarm(e *control.Event) {
 	id := alertID(e)
 	a := n.alarms[id]
 	if a == nil {
-		a = &trackedAlarm{Alert: n.newAlert(e), raisedBy: map[string]bool{}}
+		a = &trackedAlarm{Alert: n.newAlert(e), raisedBy: map[string]*control.Event{}}
 		n.alarms[id] = a
 	}
 	if e.What != stateFiring {
 		a.clear(e.Node, e.Time)
+		a.ServiceStateAtEnd = e.ServiceState
 		return
 	}
 	if len(a.raisedBy) == 0 {
 		a.Alert = n.newAlert(e)
+		a.changedAt = time.Now()
 	}
 	if a.event.Alarm == nil { // an older release has reported it first
 		a.event.Alarm = e.Alarm
 	}
-	a.raisedBy[e.Node] = true
+	a.raisedBy[e.Node] = new(*e)
+	n.followCause(a)
 }
 
 func (n *Notifier) updateAnnouncers(e *control.Event) {
@@ -122,13 +137,16 @@ func (n *Notifier) pendingAlarms(now time.Time) []Alert {
 		}
 		changed := firing != n.notified[id]
 		resendDue := n.resendsAlarms() && now.Sub(a.lastSent) >= resendInterval
-		due := changed || resendDue
+		updated := firing && !changed && a.isUpdateDue(now)
+		due := changed || resendDue || updated
 		if !due || !n.matchesFilters(&a.Alert) {
 			continue
 		}
 		alert := a.Alert
 		if firing {
 			alert.State = stateFiring
+			alert.Updated = updated
+			alert.ServiceStateAtEnd = ""
 			alert.Ends = now.Add(firingLifetime)
 		} else {
 			alert.State = stateResolved
@@ -137,7 +155,23 @@ func (n *Notifier) pendingAlarms(now time.Time) []Alert {
 		pending = append(pending, alert)
 	}
 	slices.SortFunc(pending, func(a, b Alert) int { return cmp.Or(a.Began.Compare(b.Began), cmp.Compare(a.ID, b.ID)) })
-	return pending
+	return n.withoutEarlyWarnings(pending, now)
+}
+
+// withoutEarlyWarnings holds back a node's warning for one batch interval, so that the same warning of other nodes,
+// whose journals arrive a little later, shares its line. A critical alarm never waits.
+func (n *Notifier) withoutEarlyWarnings(pending []Alert, now time.Time) []Alert {
+	if !n.readsLines() || len(n.Sites) < 2 {
+		return pending
+	}
+	dueCodes := map[string]bool{}
+	for i := range pending {
+		a := &pending[i]
+		if a.Severity == control.Critical || a.Host == "" || now.Sub(n.alarms[a.ID].changedAt) >= n.conf.Every {
+			dueCodes[a.Name] = true
+		}
+	}
+	return slices.DeleteFunc(pending, func(a Alert) bool { return !dueCodes[a.Name] })
 }
 
 // explainedAlarms returns the IDs of the firing alarms that are only a consequence of another firing alarm which
@@ -173,15 +207,20 @@ func (n *Notifier) restoreAlarm(a *trackedAlarm) control.Alarm {
 	return restored
 }
 
-// recordNotified journals a delivered change of state, for the next elected sender.
+// recordNotified journals a delivered change of state or of advice, for the next elected sender.
 func (n *Notifier) recordNotified(a *Alert) {
-	n.alarms[a.ID].lastSent = time.Now()
-	if repeated := (a.State == stateFiring) == n.notified[a.ID]; repeated {
+	tracked := n.alarms[a.ID]
+	tracked.lastSent = time.Now()
+	if a.Updated {
+		tracked.updatedAt = time.Now()
+	} else if repeated := (a.State == stateFiring) == n.notified[a.ID]; repeated {
 		return
 	}
+	tracked.notifiedCause = alarm.Cause(a.Cause)
 	n.setNotified(a.ID, a.State, time.Now())
 	n.Journal.Add(control.Event{
 		Time: time.Now(), Kind: "notice", Subject: n.conf.Name, Service: a.Service, What: a.State, Code: a.Name, Detail: a.ID,
+		Alarm: &control.AlarmFields{Cause: tracked.notifiedCause},
 	})
 }
 

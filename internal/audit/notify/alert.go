@@ -32,12 +32,14 @@ type Alert struct {
 	Began    time.Time `json:"began"`
 	Ends     time.Time `json:"ends"` // in a year for a firing alarm
 
-	ServiceState control.ServiceState `json:"service_state,omitempty"` // when the alarm began
+	ServiceState      control.ServiceState `json:"service_state,omitempty"`        // when the alarm began, or its cause changed
+	ServiceStateAtEnd control.ServiceState `json:"service_state_at_end,omitempty"` // when the alarm ended
 
 	Cause        string `json:"cause,omitempty"`         // which of the alarm's possible faults the evidence shows
 	AffectedNode string `json:"affected_node,omitempty"` // the node that the alarm is about, if it singles one out
 	Router       string `json:"router,omitempty"`        // the router that the alarm is about
 	Advice       string `json:"advice,omitempty"`        // what to do about the alarm
+	Updated      bool   `json:"updated,omitempty"`       // the alarm was sent before, and new evidence has changed its advice
 
 	ServiceDescription string `json:"service_description,omitempty"`
 	NodeDescription    string `json:"node_description,omitempty"`
@@ -60,8 +62,34 @@ func (a Alert) drillMark() string {
 	return ""
 }
 
-// Text returns the alert as one line without control characters.
+// currentState returns the latest state of the alert's service, or "".
+func (a Alert) currentState() control.ServiceState {
+	if a.State == stateResolved {
+		return a.ServiceStateAtEnd
+	}
+	return a.ServiceState
+}
+
+// Text returns the alert as one line without control characters. A firing alarm ends with its advice.
+// If the line is too long for the receiver, the evidence is cut and the advice stays.
 func (a Alert) Text() string {
+	text := printable(a.drillMark() + strings.TrimSpace(a.statement()))
+	advice := ""
+	if a.Advice != "" && a.State == stateFiring {
+		advice = " | What to do: " + printable(a.Advice)
+	}
+	switch {
+	case a.maxText == 0:
+		return text + advice
+	case len(advice) > a.maxText/2:
+		return truncate(text+advice, a.maxText)
+	default:
+		return truncate(text, a.maxText-len(advice)) + advice
+	}
+}
+
+// statement says what has happened.
+func (a Alert) statement() string {
 	at := ""
 	if a.Host != "" {
 		at = " at " + a.Host
@@ -69,22 +97,22 @@ func (a Alert) Text() string {
 	if description := a.Description(); description != "" {
 		at += " (" + description + ")"
 	}
-	text := fmt.Sprintf("%s: %s %s %s%s: %s", a.Severity, a.Name, a.Subject, a.State, at, a.Detail)
-	if a.ServiceState != "" {
-		text = fmt.Sprintf("%s: %s %s %s%s: %s is %s; %s", a.Severity, a.Name, a.Subject, a.State, at, a.Service, a.ServiceState, a.Detail)
+	state := ""
+	if current := a.currentState(); current != "" {
+		state = fmt.Sprintf("%s is %s; ", a.Service, current)
 	}
 	if a.isAlarm() && a.State == stateResolved {
-		text = fmt.Sprintf("RESOLVED: %s, after %s", a.Subject, formatDuration(a.Ends.Sub(a.Began)))
+		text := fmt.Sprintf("RESOLVED: %s, after %s", a.Subject, formatDuration(a.Ends.Sub(a.Began)))
 		if len(a.Active) > 0 {
 			text += ", active on " + strings.Join(a.Active, " and ")
 		}
-		text += "; was " + a.Name + at
+		return text + "; " + state + "was " + a.Name + at
 	}
-	text = printable(a.drillMark() + strings.TrimSpace(text))
-	if a.maxText > 0 {
-		return truncate(text, a.maxText)
+	verb := a.State
+	if a.Updated {
+		verb = "continues with new advice"
 	}
-	return text
+	return fmt.Sprintf("%s: %s %s %s%s: %s%s", a.Severity, a.Name, a.Subject, verb, at, state, a.Detail)
 }
 
 // Message is a batch of alerts.
@@ -94,13 +122,13 @@ type Message struct {
 	Alerts  []Alert `json:"alerts"`
 }
 
-// Text returns one line for each alert.
+// Text returns one line for each alert, and one for the same alarm on several nodes.
 func (m Message) Text() string {
-	lines := make([]string, len(m.Alerts))
-	for i, a := range m.Alerts {
-		lines[i] = a.Text()
+	var texts []string
+	for _, l := range linesOf(m.Alerts) {
+		texts = append(texts, l.Text())
 	}
-	return strings.Join(lines, "\n")
+	return strings.Join(texts, "\n")
 }
 
 // alertID returns the ID of an event's alert. It is the same on every node, which deduplicates cluster-wide

@@ -51,20 +51,27 @@ func (f chatFormat) share(self string, sites map[string]string, now time.Time) (
 	return slices.Sorted(maps.Keys(sites))[current] == self, turn
 }
 
-// fit returns escaped copies of the first alerts that fit into one message: at least one, truncated if necessary.
+// fit returns escaped copies of the alerts of the first lines that fit into one message. That is at least one line,
+// which is truncated if necessary.
 func (f chatFormat) fit(alerts []Alert) []Alert {
-	var fitting []Alert
-	size := 0
-	for _, a := range alerts {
-		for _, field := range []*string{&a.Subject, &a.Detail, &a.ServiceDescription, &a.NodeDescription, &a.SiteDescription} {
+	escaped := slices.Clone(alerts)
+	for i := range escaped {
+		a := &escaped[i]
+		for _, field := range []*string{&a.Subject, &a.Detail, &a.Advice, &a.ServiceDescription, &a.NodeDescription, &a.SiteDescription} {
 			*field = f.escaper.Replace(*field)
 		}
 		a.maxText = f.maxText
-		size += len(a.Text())
-		if newlines := len(fitting); size+newlines > f.maxText {
+	}
+	var fitting []Alert
+	size := 0
+	for newlines, l := range linesOf(escaped) {
+		size += len(l.Text())
+		if size+newlines > f.maxText {
 			break
 		}
-		fitting = append(fitting, a)
+		for _, i := range l.members {
+			fitting = append(fitting, escaped[i])
+		}
 	}
 	return fitting
 }

@@ -32,7 +32,8 @@ func TestDrillAlarmIsMarkedAndHidesNoRealOne(t *testing.T) {
 	})
 	n.addDrillAndRealAlarm()
 	n.step(t)
-	want := map[string]string{"[DRILL] warning: no-standby pos begins: a2": "true", "warning: no-standby pos begins: a2": ""}
+	text := "warning: no-standby pos begins: a2" + adviceOf(control.AlarmNoStandby, "")
+	want := map[string]string{"[DRILL] " + text: "true", text: ""}
 	if diff := cmp.Diff(want, labels); diff != "" {
 		t.Errorf("drill labels by summary (-want +got):\n%s", diff)
 	}
@@ -51,7 +52,8 @@ func TestCommandGetsTheDrillMark(t *testing.T) {
 	n := newNotifier(config.Notify{Exec: hook})
 	n.addDrillAndRealAlarm()
 	n.step(t)
-	wantOutput("true: [DRILL] warning: no-standby pos begins: a2\nunset: warning: no-standby pos begins: a2\n")
+	text := "warning: no-standby pos begins: a2" + adviceOf(control.AlarmNoStandby, "")
+	wantOutput("true: [DRILL] " + text + "\nunset: " + text + "\n")
 }
 
 func TestTrapHasTheDrillMark(t *testing.T) {

@@ -27,12 +27,17 @@ func (n *Notifier) runCommands(ctx context.Context, m Message) (int, error) {
 func (n *Notifier) runCommand(ctx context.Context, a *Alert, args ...string) error {
 	ctx, cancel := context.WithTimeout(ctx, n.conf.Timeout)
 	defer cancel()
+	limited := *a
+	limited.maxText = maxVariableBytes - len("RHID_TEXT=")
 	env := []string{
 		"RHID_ID=" + a.ID, "RHID_NAME=" + a.Name, "RHID_SUBJECT=" + a.Subject, "RHID_SERVICE=" + a.Service,
 		"RHID_HOST=" + a.Host, "RHID_SEVERITY=" + a.Severity, "RHID_STATE=" + a.State, "RHID_DETAIL=" + a.Detail,
 		"RHID_BEGAN=" + a.Began.Format(time.RFC3339), "RHID_CLUSTER=" + n.Cluster, "RHID_DESCRIPTION=" + a.Description(),
 		"RHID_CAUSE=" + a.Cause, "RHID_AFFECTED_NODE=" + a.AffectedNode, "RHID_ROUTER=" + a.Router, "RHID_ADVICE=" + a.Advice,
-		"RHID_TEXT=" + a.Text(),
+		"RHID_SERVICE_STATE=" + string(a.currentState()), "RHID_TEXT=" + limited.Text(),
+	}
+	if a.Updated {
+		env = append(env, "RHID_UPDATED=true")
 	}
 	if a.Drill {
 		env = append(env, "RHID_DRILL=true")

@@ -21,6 +21,9 @@ const (
 	uptimeOID = ".1.3.6.1.2.1.1.3.0"     // sysUpTime.0
 )
 
+// maxTrapAdvice is the size of rhidAdvice in the MIB. With it, a trap still fits into one Ethernet frame.
+const maxTrapAdvice = 600
+
 // informAttempts is how often an INFORM is sent. The attempts share the receiver's timeout.
 const informAttempts = 3
 
@@ -102,7 +105,17 @@ func (n *Notifier) snmpVariables(a *Alert) []gosnmp.SnmpPDU {
 		oid := fmt.Sprintf("%s.1.%d.0", mib, i+1)
 		vars = append(vars, gosnmp.SnmpPDU{Name: oid, Type: gosnmp.OctetString, Value: truncate(printable(text), 255)})
 	}
-	return vars
+	if !a.isAlarm() {
+		return vars
+	}
+	advice := ""
+	if a.State == stateFiring {
+		advice = truncate(a.Advice, maxTrapAdvice)
+	}
+	return append(vars, // after the objects that the notifications list, as RFC 3416, 4.2.6 allows
+		gosnmp.SnmpPDU{Name: mib + ".1.9.0", Type: gosnmp.OctetString, Value: string(a.currentState())},
+		gosnmp.SnmpPDU{Name: mib + ".1.10.0", Type: gosnmp.OctetString, Value: advice},
+	)
 }
 
 // configureV3 sets up USM (RFC 3414). The authoritative engine is the sender of a trap, but the

@@ -20,7 +20,8 @@ const (
 	maxFrameBytes    = 8000 // below rsyslog's default limit
 )
 
-// sendSyslogDatagrams sends an RFC 5424 line for each alert over UDP, and returns how many were delivered.
+// sendSyslogDatagrams sends an RFC 5424 line for each line of a message over UDP, and returns how many
+// alerts were delivered.
 func (n *Notifier) sendSyslogDatagrams(ctx context.Context, m Message) (int, error) {
 	server, err := url.Parse(n.conf.Syslog.Server)
 	if err != nil {
@@ -31,16 +32,25 @@ func (n *Notifier) sendSyslogDatagrams(ctx context.Context, m Message) (int, err
 		return 0, err
 	}
 	defer conn.Close()
-	return paceDatagrams(ctx, conn, m.Alerts, func(a *Alert) error {
+	lines := linesOf(m.Alerts)
+	merged := make([]Alert, len(lines))
+	for i := range lines {
+		merged[i] = lines[i].Alert
+	}
+	sent, err := paceDatagrams(ctx, conn, merged, func(a *Alert) error {
 		if err := conn.SetWriteDeadline(time.Now().Add(n.conf.Timeout)); err != nil {
 			return err
 		}
-		_, err := io.WriteString(conn, truncate(formatSyslog(a, n.conf.Syslog.Facility, m.Sender), maxDatagramBytes))
+		_, err := io.WriteString(conn, formatSyslog(*a, n.conf.Syslog.Facility, m.Sender, maxDatagramBytes))
 		return err
 	})
+	if sent < len(lines) {
+		return lines[sent].members[0], err // every alert before that one belongs to a line that was delivered
+	}
+	return len(m.Alerts), err
 }
 
-// sendSyslogStream sends an RFC 5424 line for each alert over TCP or TLS, with octet counting (RFC 6587).
+// sendSyslogStream sends an RFC 5424 line for each line of a message over TCP or TLS, with octet counting (RFC 6587).
 func sendSyslogStream(ctx context.Context, s *config.Syslog, m Message) error {
 	server, err := url.Parse(s.Server)
 	if err != nil {
@@ -55,9 +65,9 @@ func sendSyslogStream(ctx context.Context, s *config.Syslog, m Message) error {
 	if err := conn.SetWriteDeadline(deadline); err != nil {
 		return err
 	}
-	for i := range m.Alerts {
-		line := truncate(formatSyslog(&m.Alerts[i], s.Facility, m.Sender), maxFrameBytes)
-		if _, err := io.WriteString(conn, strconv.Itoa(len(line))+" "+line); err != nil {
+	for _, l := range linesOf(m.Alerts) {
+		frame := formatSyslog(l.Alert, s.Facility, m.Sender, maxFrameBytes)
+		if _, err := io.WriteString(conn, strconv.Itoa(len(frame))+" "+frame); err != nil {
 			return err
 		}
 	}
@@ -91,12 +101,14 @@ func dialSyslog(ctx context.Context, s *config.Syslog, server *url.URL) (net.Con
 	return conn, nil
 }
 
-func formatSyslog(a *Alert, facility int, sender string) string {
+func formatSyslog(a Alert, facility int, sender string, maxBytes int) string {
 	const critical, warning, informational = 2, 4, 6
 	level, known := map[string]int{"critical": critical, "warning": warning}[a.Severity]
 	if !known || a.State == stateResolved {
 		level = informational
 	}
 	now := time.Now().Format("2006-01-02T15:04:05.000000Z07:00")
-	return fmt.Sprintf("<%d>1 %s %s rhid %d %s - %s", facility*8+level, now, sender, os.Getpid(), a.Name, a.Text())
+	header := fmt.Sprintf("<%d>1 %s %s rhid %d %.32s - ", facility*8+level, now, sender, os.Getpid(), a.Name)
+	a.maxText = maxBytes - len(header)
+	return header + a.Text()
 }
