@@ -3,124 +3,117 @@ package web
 import (
 	"cmp"
 	"slices"
-	"time"
 
 	"rhid/internal/alarm"
 	"rhid/internal/api/control"
 )
 
-// alarmLine is one line of the alarm list.
+// alarmLine is one line of the alarm list: an alarm, or the same alarm on several nodes.
 type alarmLine struct {
-	control.Alarm
+	*control.AlarmGroup
 
-	Now   time.Time // on the same clock as Since
-	Hosts []string  // nodes that raise it; empty if it is cluster-wide
-
-	Followers []alarmLine // the alarms that this one has caused
-
-	Drift bool // different configurations may be the cause
+	Hosts []string // its nodes, unless its subject names them or the cluster has only one
+	Drift bool     // different configurations may be the cause
 }
 
-// alarmGroup holds the alarms of one code, so that hundreds of them hide neither other alarms nor the services.
-type alarmGroup struct {
+// alarmSection holds the alarms with one code and cause, so that hundreds of them hide neither other alarms nor the services.
+type alarmSection struct {
 	Code   string
+	Cause  alarm.Cause
 	Alarms []alarmLine
 }
 
 // Listed returns the alarms that the page has room for.
-func (g alarmGroup) Listed() []alarmLine { return g.Alarms[:min(len(g.Alarms), maxAlarms)] }
+func (s alarmSection) Listed() []alarmLine { return s.Alarms[:min(len(s.Alarms), maxAlarms)] }
 
 // Omitted counts the alarms that Listed leaves out.
-func (g alarmGroup) Omitted() int { return len(g.Alarms) - len(g.Listed()) }
+func (s alarmSection) Omitted() int { return len(s.Alarms) - len(s.Listed()) }
 
-// OnlyDrill reports whether a drill alone causes every alarm of the group.
-func (g alarmGroup) OnlyDrill() bool {
-	return !slices.ContainsFunc(g.Alarms, func(a alarmLine) bool { return !a.Drill })
+// OnlyDrill reports whether a drill alone causes every alarm of the section.
+func (s alarmSection) OnlyDrill() bool {
+	return !slices.ContainsFunc(s.Alarms, func(a alarmLine) bool { return !a.Drill })
 }
 
 // Colour returns the style sheet's class: red if traffic may be lost, and amber otherwise.
-func (g alarmGroup) Colour() string {
-	if control.Severity(g.Code) == control.Critical {
+func (s alarmSection) Colour() string {
+	if control.Severity(s.Code) == control.Critical {
 		return "red"
 	}
 	return "amber"
 }
 
-// groupAlarms lists the alarms of all nodes by code, worst first.
+// groupAlarms lists the alarms of all nodes by code and cause, worst first.
 func (v *view) groupAlarms() {
-	for _, a := range nestFollowers(v.mergeAlarms(), v.Node) {
-		i := slices.IndexFunc(v.Alarms, func(g alarmGroup) bool { return g.Code == a.Code })
-		if i < 0 {
-			i = len(v.Alarms)
-			v.Alarms = append(v.Alarms, alarmGroup{Code: a.Code})
+	all := v.clusterAlarms()
+	control.LinkAlarms(all, v.Node)
+	groups := control.GroupAlarms(all, v.Node)
+	v.Raised = len(groups)
+	for i := range groups {
+		g := &groups[i]
+		at := slices.IndexFunc(v.Alarms, func(s alarmSection) bool { return s.Code == g.Code && s.Cause == g.Cause })
+		if at < 0 {
+			at = len(v.Alarms)
+			v.Alarms = append(v.Alarms, alarmSection{Code: g.Code, Cause: g.Cause})
 		}
-		v.Alarms[i].Alarms = append(v.Alarms[i].Alarms, a)
-		v.Raised++
+		line := newAlarmLine(g)
+		line.Drift = v.Differences != nil && g.Row().FromDrift
+		if len(v.Hosts) == 1 {
+			line.Hosts = nil
+		}
+		v.Alarms[at].Alarms = append(v.Alarms[at].Alarms, line)
 	}
-	slices.SortStableFunc(v.Alarms, func(a, b alarmGroup) int {
+	slices.SortStableFunc(v.Alarms, func(a, b alarmSection) int {
 		first, second := alarm.Lookup(a.Code), alarm.Lookup(b.Code)
 		return cmp.Or(cmp.Compare(second.Severity.Rank(), first.Severity.Rank()), cmp.Compare(second.Headline, first.Headline))
 	})
 }
 
-// nestFollowers moves each alarm with a known cause into the Followers of that cause, and returns the remaining alarms.
-func nestFollowers(all []alarmLine, self string) (leading []alarmLine) {
-	linked := make([]control.Alarm, len(all))
-	for i := range all {
-		linked[i] = all[i].Alarm
-		if len(all[i].Hosts) > 0 {
-			linked[i].Node = all[i].Hosts[0]
-		}
+func newAlarmLine(g *control.AlarmGroup) alarmLine {
+	line := alarmLine{AlarmGroup: g, Hosts: g.Nodes}
+	if len(g.Members) == 1 && (control.Shared(g.Code) || slices.Contains(g.Nodes, g.What)) {
+		line.Hosts = nil
 	}
-	control.LinkAlarms(linked, self)
-	followers := map[string][]alarmLine{}
-	for i := range all {
-		all[i].Advice = linked[i].Advice
-		followers[linked[i].Follows] = append(followers[linked[i].Follows], all[i])
-	}
-	for i := range all {
-		if id := linked[i].ID(); linked[i].Follows == "" {
-			all[i].Followers = followers[id]
-			leading = append(leading, all[i])
-			delete(followers, id)
-		}
-	}
-	return leading
+	return line
 }
 
-// ListedFollowers returns the followers that the page has room for.
-func (a alarmLine) ListedFollowers() []alarmLine {
-	return a.Followers[:min(len(a.Followers), maxFollowers)]
+// ListedFollowers returns the alarms that this one has caused, as far as the page has room for them.
+func (a alarmLine) ListedFollowers() (lines []alarmLine) {
+	for i := range min(len(a.Followers), maxFollowers) {
+		lines = append(lines, newAlarmLine(&a.Followers[i]))
+	}
+	return lines
 }
 
 // OmittedFollowers counts the followers that ListedFollowers leaves out.
-func (a alarmLine) OmittedFollowers() int { return len(a.Followers) - len(a.ListedFollowers()) }
+func (a alarmLine) OmittedFollowers() int { return max(0, len(a.Followers)-maxFollowers) }
 
-// mergeAlarms makes one line of an alarm that several nodes raise.
-func (v *view) mergeAlarms() []alarmLine {
-	var merged []alarmLine
-	index := map[[3]string]int{}
-	add := func(a control.Alarm, node string, now time.Time) {
-		key := [3]string{a.Code, a.What, a.Detail}
-		i, known := index[key]
-		if !known {
-			i = len(merged)
-			index[key] = i
-			merged = append(merged, alarmLine{Alarm: a, Now: now, Drift: v.Differences != nil && a.Row().FromDrift})
-		}
-		if !control.Shared(a.Code) && len(v.Hosts) > 1 {
-			merged[i].Hosts = append(merged[i].Hosts, node)
-		}
-	}
-	for _, a := range v.Status.Alarms {
-		add(a, v.Node, v.Now)
+// clusterAlarms returns the alarms of the status, and those in the peers' reports that it lacks, on the local clock.
+func (v *view) clusterAlarms() []control.Alarm {
+	all := slices.Clone(v.Status.Alarms)
+	known := map[string]bool{}
+	for i := range all {
+		known[all[i].ID()] = true
 	}
 	for _, h := range v.Reports {
 		for _, a := range h.Alarms {
-			if h.Node != v.Node && !control.Shared(a.Code) { // older releases share fewer codes
-				add(a, h.Node, h.Clock(v.Now))
+			a.Node = h.Node
+			if h.Node == v.Node || control.Shared(a.Code) || known[a.ID()] { // older releases share fewer codes
+				continue
 			}
+			if !a.Since.IsZero() {
+				a.Since = a.Since.Add(h.behind)
+			}
+			all = append(all, a)
 		}
 	}
-	return merged
+	return all
+}
+
+// advise returns the catalogue's advice for an alarm in one language.
+func advise(lang, code string, cause alarm.Cause) string {
+	row := alarm.Lookup(code).For(cause)
+	if lang == "zh" {
+		return alarm.Plain(row.Chinese.Advice)
+	}
+	return alarm.Plain(row.English.Advice)
 }

@@ -7,21 +7,23 @@ import (
 	"rhid/internal/api/control"
 )
 
-// assessServices returns the condition of each service that has an alarm or is down, and sets the headline.
+// assessServices returns the condition of each service that has an alarm, is down or is degraded, and sets the headline.
 // The headline covers all services, whatever the search.
 func (v *view) assessServices() map[string]alarm.Condition {
 	conditions := map[string]alarm.Condition{}
 	for _, a := range v.Status.Alarms {
 		if a.Service != "" {
 			conditions[a.Service] = max(conditions[a.Service], a.Row().Headline)
-			v.Worst = max(v.Worst, conditions[a.Service])
 		}
 	}
-	for i := range v.Status.Services { // a service is down before its alarm is raised, and also if its clients fail
-		if s := &v.Status.Services[i]; s.State == control.StateDown && conditions[s.Name] < alarm.Unreachable {
-			conditions[s.Name] = alarm.Outage
-			v.Worst = alarm.Outage
+	for i := range v.Status.Services {
+		s := &v.Status.Services[i]
+		if c := conditionOf(s, conditions[s.Name]); c != alarm.Healthy {
+			conditions[s.Name] = c
 		}
+	}
+	for _, c := range conditions {
+		v.Worst = max(v.Worst, c)
 	}
 	for name, c := range conditions {
 		if c == v.Worst {
@@ -30,6 +32,21 @@ func (v *view) assessServices() map[string]alarm.Condition {
 	}
 	slices.Sort(v.Affected)
 	return conditions
+}
+
+// conditionOf names a service's state for the headline. The state counts at once, before any alarm is raised.
+// The condition that its alarms give it can name the fault more closely, but cannot make it look better.
+func conditionOf(s *control.Service, ofAlarms alarm.Condition) alarm.Condition {
+	switch {
+	case s.State == control.StateDown && ofAlarms != alarm.Unreachable:
+		return alarm.Outage
+	case s.Delivered().Fails():
+		return max(ofAlarms, alarm.ClientsFail)
+	case s.State == control.StateDegraded:
+		return max(ofAlarms, alarm.ReducedRedundancy)
+	default:
+		return ofAlarms
+	}
 }
 
 // Total reports whether every service is down.
@@ -57,10 +74,16 @@ func (v *view) assessNames() {
 
 // Colour returns the headline's colour. It follows the worst alarm, so that lost redundancy does not mask a critical alarm.
 func (v *view) Colour() string {
-	if len(v.Alarms) > 0 && !v.Worst.AffectsClients() {
+	switch {
+	case len(v.Alarms) > 0 && !v.Worst.AffectsClients():
 		return v.Alarms[0].Colour()
+	case v.Worst != alarm.Healthy:
+		return v.Worst.Colour()
+	case v.Known && v.AllUp():
+		return "green"
+	default:
+		return "grey"
 	}
-	return v.Worst.Colour()
 }
 
 // AllUp reports whether every service is up.

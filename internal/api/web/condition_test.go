@@ -39,3 +39,39 @@ func TestHeadlineNamesFailingClientsBeforeAMissingStandby(t *testing.T) {
 		wantOnPage(t, "zh", v, ">"+want[1]+"<")
 	}
 }
+
+// None of these services has an alarm yet.
+func TestHeadlineFollowsTheStateAndSaysWhatIsMissing(t *testing.T) {
+	service := func(state control.ServiceState, delivery control.Delivery, port control.ServiceState, basis control.Basis) control.Service {
+		return control.Service{
+			State: state, Delivery: delivery, Summary: "the summary",
+			Evidence: []control.Evidence{{Port: 443, State: port, Basis: basis, Nodes: []string{"lb-2"}}},
+		}
+	}
+	for _, tt := range []struct {
+		service                         control.Service
+		class, english, chinese, reason string
+	}{
+		{
+			service(control.StateDown, control.DeliveryFailed, control.StateDown, control.BasisChecksFail),
+			"banner red total", "Total outage", "全部中断", "所有节点的健康检查都失败",
+		},
+		{
+			service(control.StateDegraded, control.DeliveryPartial, control.StateDegraded, control.BasisClientsFail),
+			"banner red", "Clients fail: atm", "客户端连接失败：atm", "客户端在 lb-2 失败",
+		},
+		{
+			service(control.StateDegraded, control.DeliveryServed, control.StateUp, control.BasisClients),
+			"banner amber", "Reduced redundancy: atm", "冗余下降：atm", "冗余不足",
+		},
+		{
+			service(control.StateUnverified, control.DeliveryUnverified, control.StateUnverified, control.BasisProbesUnanswered),
+			"alarm grey", "Unverified: atm", "未验证：atm", "服务探测无法连接",
+		},
+	} {
+		v := viewOf(tt.service)
+		wantOnPage(t, "en", v, `<body class="`+tt.class+`">`, ">"+tt.english+"<", `class="finding"`, "the summary", "</header>")
+		wantOnPage(t, "zh", v, ">"+tt.chinese+"<", `class="finding"`, tt.reason, "</header>")
+	}
+	wantOnPage(t, "en", viewOf(control.Service{State: control.StateUp}), `<body class="alarm green">`, ">All services are up<")
+}

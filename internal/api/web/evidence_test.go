@@ -1,10 +1,13 @@
 package web
 
 import (
+	"net/netip"
 	"strings"
 	"testing"
 
 	"rhid/cluster"
+	"rhid/internal/alarm"
+	"rhid/internal/api/control"
 	"rhid/services"
 )
 
@@ -18,9 +21,8 @@ func TestPageShowsUnreachableVIP(t *testing.T) {
 		Paths: []cluster.Path{{VIP: snap.Services[100].Model.Conf.VIPs[0], Unreachable: true}},
 	}}}
 	for lang, texts := range map[string][]string{
-		"en": {`<body class="banner red">`, ">Unreachable: s100<", ">unreachable from lb-2<",
-			">reached at lb-1<", ">unverified<", ">backup</span>"},
-		"zh": {">不可达：s100<", ">从 lb-2 不可达<", ">到达 lb-1<", ">未验证<", ">备份路由</span>"},
+		"en": {`<body class="banner red">`, ">Unreachable: s100<", ">from sh: </b>unreachable; the probes", "the route leads to lb-1"},
+		"zh": {">不可达：s100<", ">来自 sh： </b>不可达", "路由到达 lb-1"},
 	} {
 		var page strings.Builder
 		if err := pages()[lang].Execute(&page, newView(snap, "")); err != nil {
@@ -34,22 +36,21 @@ func TestPageShowsUnreachableVIP(t *testing.T) {
 	}
 }
 
-// lb-1 is alone in its site, so the service probes of lb-2 count for both.
-func TestPageTellsVerifiedServiceFromVerifiedRoute(t *testing.T) {
-	for result, want := range map[cluster.ServiceProbe]int{cluster.ServiceVerified: 2, cluster.ServiceAnswers: 0, "": 0} {
-		snap := busy(t, 1)
-		snap.View.Nodes[1].Site = "sh"
-		snap.View.Nodes[1].Liveness = cluster.Alive
-		snap.View.Nodes[1].State = &cluster.State{Services: map[string]cluster.ServiceState{"s0": {
-			Paths: []cluster.Path{{VIP: snap.Services[0].Model.Conf.VIPs[0], Nodes: []string{"lb-1"}, Service: result}},
-		}}}
-		var page strings.Builder
-		if err := pages()["en"].Execute(&page, newView(snap, "")); err != nil {
-			t.Fatal(err)
-		}
-		got := strings.Count(page.String(), ">service verified at lb-1<")
-		if got != want || !strings.Contains(page.String(), "1 with the route verified") {
-			t.Errorf("service probes %q: %d sites have verified the service, want %d, and the route", result, got, want)
+func TestMapShowsTheEvidenceOfFailingPortsFirst(t *testing.T) {
+	vip := netip.MustParsePrefix("10.0.0.1/32")
+	var s control.Service
+	for port := 1; port <= 5; port++ {
+		for _, site := range []string{"bj", "sh"} {
+			s.Evidence = append(s.Evidence, control.Evidence{
+				VIP: vip, Port: port, Site: site, State: control.StateUp, Basis: control.BasisServiceProbe, Nodes: []string{"lb-2"},
+			})
 		}
 	}
+	last := &s.Evidence[len(s.Evidence)-1]
+	last.State = control.StateDown
+	last.Basis = control.BasisClientsFail
+	last.Cause = alarm.CauseNoListener
+	wantOnPage(t, "en", viewOf(s), "1 more ports", "10.0.0.1 TCP&nbsp;5", `colspan="2"`, "a service probe connects at lb-2",
+		`colspan="1" class="first is-down"`, "clients fail at lb-2: nothing listens there", "TCP&nbsp;1", `colspan="3"`)
+	wantOnPage(t, "zh", viewOf(s), "服务探测在 lb-2 连接成功", "客户端在 lb-2 失败：该处没有监听")
 }

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"rhid/internal/alarm"
-	"rhid/internal/api/control"
 )
 
 // catalogue maps message codes, written "group.code", to the texts of one language.
@@ -30,12 +29,16 @@ func loadCatalogue(lang string) catalogue {
 	return messages
 }
 
-// addEnglishAlarmTexts adds the names of the conditions from the catalogue of alarms. An alarm shows its code and detail.
+// addEnglishAlarmTexts adds the names of the conditions, and each alarm's title, from the catalogue of alarms.
+// An alarm's detail is in English already, so its meaning is left out.
 func (c catalogue) addEnglishAlarmTexts() {
 	for condition := alarm.Healthy + 1; condition <= alarm.Outage; condition++ {
 		name := condition.English()
 		c["health."+condition.String()] = name
 		c["page."+condition.String()] = strings.ToUpper(name[:1]) + name[1:] + ": %v"
+	}
+	for _, row := range alarm.Rows() {
+		c["alarm."+row.Code] = row.English.Title
 	}
 }
 
@@ -62,22 +65,16 @@ func (c catalogue) label(group string, code any) string {
 	return cmp.Or(c.lookup(group, code), fmt.Sprint(code))
 }
 
-// describeEvent describes an event and its cause, from its codes.
-func (c catalogue) describeEvent(e control.Event) string {
-	action := cmp.Or(c.lookup("event", e.What), c.lookup("state", e.What), c.label("alarm", e.What))
-	var cause string
-	switch e.Kind {
-	case "alarm":
-		return c.label("alarm", e.Code) + " " + action
-	case control.EventDrill:
-		return c.label("override", "drill") + " " + action
-	case "check":
-		cause = c.lookup("cause", e.Code)
-	case "service", control.EventFailover:
-		cause = c.lookup("reason", e.Code)
+// text is label for a whole key.
+func (c catalogue) text(key string) string {
+	group, code, _ := strings.Cut(key, ".")
+	return c.label(group, code)
+}
+
+// nameServices lists a few services, and counts more.
+func (c catalogue) nameServices(names []string) string {
+	if len(names) > maxNamesInHeadline {
+		return c.format("page.service-count", len(names))
 	}
-	if cause == "" {
-		return action
-	}
-	return action + " · " + cause
+	return strings.Join(names, ", ")
 }

@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"rhid/checks"
-	"rhid/internal/api/control"
 	"rhid/services"
 )
 
@@ -25,6 +24,9 @@ func TestPageMessagesExistInBothLanguages(t *testing.T) {
 		}
 	}
 	for key, text := range english {
+		if want, got := placeholders(text), placeholders(chinese[key]); !slices.Equal(want, got) {
+			t.Errorf("zh.json has the placeholders %v for %s, want %v", got, key, want)
+		}
 		args := slices.Repeat([]any{"ARG"}, strings.Count(text, "%"))
 		if got := chinese.format(key, args...); got == "" || strings.Contains(got, "%!") || strings.Count(got, "ARG") != len(args) {
 			t.Errorf("zh.json has %q for %s, want a text with %d arguments", got, key, len(args))
@@ -41,7 +43,8 @@ func TestEveryCodeHasChineseText(t *testing.T) {
 		}
 	}
 	for group, declaration := range map[string]string{
-		"reason": `\w+ +Code`, "cause": `\w+ +Cause`,
+		"reason": `\w+ +Code`, "because": `\w+ +Code`, "basis": `\w+ +Basis`, "clients": `\w+(?:Partial|Failed|Unverified) +Delivery`,
+		"cause":   `\w+ +Cause`,
 		"session": `\w+ +DownKind`, "state": `\w+ +(?:Liveness|Handover)`,
 	} {
 		constants := regexp.MustCompile(`(?m)^\t(?:`+declaration+`) += "([^"]+)"`).FindAllStringSubmatch(code, -1)
@@ -57,27 +60,17 @@ func TestEveryCodeHasChineseText(t *testing.T) {
 	}
 	for i := range 4 {
 		want("state", checks.State(i))
-		want("event", services.Verdict(i))
 	}
 }
 
-func TestCodesAreTranslatedAndFreeTextIsNot(t *testing.T) {
-	for _, tt := range []struct{ kind, what, code, detail, want string }{
-		{"check", "down", "refused", "dial tcp: connection refused", "故障 · 连接被拒绝"},
-		{"route", "refused", "route-refused", "refused", "被拒绝"},
-		{"service", "withdraw", "check-down", "any wording, 100%s", "撤销 · 检查失败"},
-		{"intent", "drain set", "", "maintenance", "已设置排空"},
-		{"alarm", "begins", "from-newer-peer", "page.alarms", "from-newer-peer 开始"},
-	} {
-		v := newView(busy(t, 1), "")
-		v.Events = []control.Event{{Kind: tt.kind, Subject: "down", What: tt.what, Code: tt.code, Detail: tt.detail}}
-		wantOnPage(t, "zh", v, "<b>down</b> "+tt.want+" <", `translate="no">`+tt.detail+"</i>")
-	}
+func placeholders(text string) []string {
+	return slices.Sorted(slices.Values(regexp.MustCompile(`\{\w+\}`).FindAllString(text, -1)))
 }
 
 // wantOnPage checks that the rendered page has the texts in this order.
 func wantOnPage(t *testing.T, lang string, v *view, texts ...string) {
 	t.Helper()
+	v.Lang = lang
 	var page strings.Builder
 	if err := pages()[lang].Execute(&page, v); err != nil {
 		t.Fatal(err)

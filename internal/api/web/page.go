@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"rhid/internal/alarm"
 	"rhid/internal/api/control"
 	"rhid/internal/api/report"
 	"rhid/internal/sys/async"
@@ -45,14 +46,18 @@ func pages() map[string]*template.Template {
 	for _, lang := range []string{"en", "zh"} {
 		messages := loadCatalogue(lang)
 		out[lang] = template.Must(template.New("page.html").Funcs(template.FuncMap{
-			"t":      messages.format,
-			"lookup": messages.lookup,
-			"label":  messages.label,
-			"event":  messages.describeEvent,
-			"age":    report.Age,
-			"clock":  clock,
-			"zone":   func(t time.Time) string { return t.Format("MST -07:00") },
-			"list":   func(all []string) string { return strings.Join(all, ", ") },
+			"t":        messages.format,
+			"lookup":   messages.lookup,
+			"label":    messages.label,
+			"event":    messages.describeEvent,
+			"evidence": messages.describeEvidence,
+			"text":     messages.text,
+			"services": messages.nameServices,
+			"advice":   func(code string, cause alarm.Cause) string { return advise(lang, code, cause) },
+			"age":      report.Age,
+			"clock":    clock,
+			"zone":     func(t time.Time) string { return t.Format("MST -07:00") },
+			"list":     func(all []string) string { return strings.Join(all, ", ") },
 			"vip": func(p netip.Prefix) string {
 				if p.IsSingleIP() {
 					return p.Addr().String()
@@ -165,6 +170,7 @@ func (s *server) buildView(ctx context.Context, find string) (*view, error) {
 	own := report.Locally(snap, &v.Status, events)
 	own.CountConnections(snap, s.src.Connections(ctx))
 	v.Reports = s.hosts(ctx, host{Local: own, Node: v.Node}, v.Hosts)
+	v.countConnections()
 	v.groupAlarms()
 	v.events()
 	held = slices.DeleteFunc(held, func(h control.Held) bool { return h.Node == "" })

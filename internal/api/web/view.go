@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"rhid/cluster"
 	"rhid/internal/alarm"
 	"rhid/internal/api/control"
 	"rhid/internal/api/report"
@@ -35,17 +34,15 @@ type view struct {
 	Tracks    []track
 	Ticks     []time.Time
 	Reports   []host // local report of each of Hosts
-	Alarms    []alarmGroup
-	Raised    int             // total alarms, including unlisted ones
+	Alarms    []alarmSection
+	Raised    int             // lines of the alarm list, including unlisted ones
 	Events    []control.Event // newest first
 	seen      uint64          // sequence number of this node's latest event
 
 	Differences []report.Difference // peers with another configuration
 
-	Worst           alarm.Condition // the worst condition of any service
-	Affected        []string        // services in that condition
-	Verified        int             // services whose VIPs every site reaches
-	ServiceVerified int             // verified services whose ports also accept connections
+	Worst    alarm.Condition // the worst condition of any service
+	Affected []string        // services in that condition
 
 	namesInHeadline bool // Affected lists DNS names instead of services
 }
@@ -65,18 +62,8 @@ type row struct {
 	Condition alarm.Condition
 	alarmed   bool
 	Cells     []cell
+	Evidence  []evidenceRow
 }
-
-// cell shows a node's role for a service.
-type cell struct {
-	Word, Why string
-	First     bool
-	Share     int // percent, during a traffic shift
-	Role      control.Role
-}
-
-// Class returns the cell's CSS class.
-func (c cell) Class() string { return strings.ReplaceAll(c.Word, " ", "-") }
 
 // newView shows the services that match the search text, problems first.
 func newView(s *report.Snapshot, find string) *view {
@@ -92,7 +79,6 @@ func newView(s *report.Snapshot, find string) *view {
 	}
 	v.Differences = s.Differences()
 	v.columns(nodes)
-	v.summarisePaths()
 	v.Names = listNames(st.DNS, find)
 	conditions := v.assessServices()
 	v.assessNames()
@@ -115,6 +101,9 @@ func newView(s *report.Snapshot, find string) *view {
 	v.Matches = len(v.Services)
 	v.More = max(0, v.Matches-maxServices)
 	v.Services = v.Services[:v.Matches-v.More]
+	for i := range v.Services {
+		v.Services[i].Evidence = v.evidenceRows(&v.Services[i].Service)
+	}
 	return v
 }
 
@@ -132,7 +121,7 @@ func matchesSearch(text, query string) bool {
 // urgency orders services that are in the same condition.
 func (r *row) urgency() int {
 	switch {
-	case r.alarmed:
+	case r.alarmed, r.Service.State != control.StateUp:
 		return 2
 	case r.Service.Odd(), len(r.Service.Handovers) > 0:
 		return 1
@@ -151,7 +140,7 @@ func (r row) Colour() string {
 	case control.StateDown:
 		return "red"
 	default:
-		return ""
+		return "grey"
 	}
 }
 
@@ -203,77 +192,4 @@ func (v *view) columns(nodes []control.Node) {
 			}
 		}
 	}
-}
-
-// cells returns each node's role for a service: active, first standby, or otherwise its fitness.
-func (v *view) cells(e *control.Explanation, perSite bool) []cell {
-	out := make([]cell, len(v.Hosts))
-	at := map[string]*cell{}
-	for i, h := range v.Hosts {
-		out[i] = cell{Word: "–", First: h.First}
-		at[h.Name] = &out[i]
-	}
-	next := map[string]bool{} // sites that have a first standby; "" is the whole cluster
-	for i := range e.Decision.Candidates {
-		c := &e.Decision.Candidates[i]
-		to := at[c.Node]
-		if to == nil {
-			continue
-		}
-		to.Why = string(c.Reason.Code) + ": " + c.Reason.Evidence
-		to.Role = e.Service.Roles[c.Node]
-		site := ""
-		if perSite {
-			site = c.Site
-		}
-		switch {
-		case !c.Alive:
-			to.Word = "absent"
-		case c.Chosen:
-			to.Word = "taking over"
-		case c.Fitness >= services.Trial && !next[site]:
-			to.Word = "next"
-			next[site] = true
-		default:
-			to.Word = c.Fitness.String()
-		}
-	}
-	for _, h := range e.Service.Holders {
-		to := at[h.Node]
-		if to == nil {
-			continue
-		}
-		switch {
-		case !h.Reached():
-			to.Word = "no router"
-		case to.Word == "taking over":
-			to.Word = "holder"
-			to.Share = h.Share
-		default:
-			to.Word = "leaving"
-		}
-	}
-	for _, h := range e.Service.Handovers {
-		if to := at[h.Node]; to != nil && to.Word == "leaving" {
-			to.Word = handoverWord(cluster.Handover(h.State))
-			to.Why = h.Detail
-		}
-	}
-	return out
-}
-
-// events merges the events of all nodes on the local clock. Membership and cluster-wide alarm events come
-// from this node only, to avoid duplicates.
-func (v *view) events() {
-	for _, h := range v.Reports {
-		for _, e := range h.Events {
-			onlyFromThatNode := e.Node == h.Node && !control.Shared(e.Code) && (e.Kind != "node" || e.Subject == h.Node)
-			if h.Node == v.Node || onlyFromThatNode {
-				e.Time = e.Time.Add(h.behind)
-				v.Events = append(v.Events, e)
-			}
-		}
-	}
-	slices.SortStableFunc(v.Events, func(a, b control.Event) int { return cmp.Or(b.Time.Compare(a.Time), cmp.Compare(b.Seq, a.Seq)) })
-	v.Events = v.Events[:min(len(v.Events), maxEvents)]
 }

@@ -84,7 +84,7 @@ func TestPeerAlarmIsListedUnderItsNode(t *testing.T) {
 	v := newView(snap, "")
 	v.Reports = []host{{Node: "lb-2", Local: &report.Local{Alarms: snap.PeerAlarms}}}
 	v.groupAlarms()
-	wantOnPage(t, "en", v, ">wan<", "<span>lb-2: ", "40% loss")
+	wantOnPage(t, "en", v, ">wan on lb-2<", "40% loss")
 }
 
 func TestCriticalAlarmOutranksAmber(t *testing.T) {
