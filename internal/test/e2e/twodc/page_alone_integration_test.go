@@ -33,7 +33,7 @@ func TestPage(t *testing.T) {
 	if os.Getenv("RHID_FULL") != "" {
 		scenarios = append(scenarios, scenario{"States200", func(d *dc) { testPageStates(d, 200) }})
 	}
-	play(t, append(scenarios, scenario{"Page", testPage})...)
+	play(t, append(scenarios, scenario{"Spare", testPageWithSpare}, scenario{"Page", testPage})...)
 }
 
 const (

@@ -1,0 +1,67 @@
+//go:build integration
+
+package twodc
+
+import (
+	"fmt"
+	"net/netip"
+	"strings"
+
+	"github.com/chromedp/chromedp"
+)
+
+// testPageWithSpare shows an M+N cluster from its spare node b2: first healthy, and then with every host's firewall
+// closed for one service.
+func testPageWithSpare(d *dc) {
+	config, _, _ := strings.Cut(d.config(settings{}), "  - name: esign")
+	config = strings.NewReplacer(
+		"[a1, a2, b1, b2]", "[a1, b2, a2, b1]", "[a2, a1, b2, b1]", "[a2, b2, a1, b1]",
+		"{name: a}, {name: b}", "{name: a, description: Beijing 北京}, {name: b, description: Shanghai 上海}",
+	).Replace(config) + fmt.Sprintf("web: {listen: %q}\n", pageAt)
+	for _, h := range dcHosts() {
+		d.Node(h.name).WriteFile(dcConfig, config)
+	}
+	d.start("a1", "a2", "b1", "b2")
+	for _, svc := range dcServices()[:3] {
+		d.waitActive(svc.name, svc.order[0])
+	}
+	b, leave := d.browse("b2")
+	defer leave()
+	b.open("en", 1280, "light")
+	b.until("all is well", `document.title.startsWith('All services are up') && !document.querySelector('#map .trial')`)
+	for range 3 {
+		conn, err := d.Node("client-a").Dial(netip.MustParseAddrPort(serviceOf("atm").addr()), dcUp)
+		if err != nil {
+			d.t.Fatal(err)
+		}
+		defer conn.Close() //nolint:gocritic // the connections stay open while the page counts them
+	}
+	b.until("the spare shows the connections of a1", `/a1.*connections: [3-9]/.test(document.querySelector('#map .holder').textContent)`)
+	b.until("the spare takes over next", `[...document.querySelectorAll('#map td.next .node')].every((n) => n.textContent.startsWith('b2'))`)
+	b.pictureOnEachScreen("healthy")
+
+	d.load("counter", clientInterval, "client-b")
+	for _, h := range dcHosts() {
+		d.Node(h.name).Must("nft", "add table inet closed; add chain inet closed input { type filter hook input priority 0; };"+
+			fmt.Sprintf("add rule inet closed input tcp dport %d ip daddr 10.255.0.30 drop", serviceOf("counter").port))
+		defer d.Node(h.name).Must("nft", "delete table inet closed") //nolint:gocritic // the firewalls stay closed until the end
+	}
+	b.until("the headline names the service", `document.body.matches('.banner.red') && document.title.includes('counter')`)
+	b.until("the alarm has advice", `!!document.querySelector('#alarms .red .advice')`)
+	b.until("the fault has been searched for", `document.querySelector('#alarms').textContent.includes('a fault that they share')`)
+	b.until("one node stands out", `document.querySelectorAll('#map td.clients-failed').length === 1`)
+	b.pictureOnEachScreen("outage")
+	b.judge()
+}
+
+// pictureOnEachScreen takes tall screenshots of a desktop and a phone in both languages, and leaves an English desktop.
+func (b *browser) pictureOnEachScreen(name string) {
+	b.t.Helper()
+	for _, lang := range []string{"zh", "en"} {
+		for _, width := range []int64{phoneWidth, 1280} {
+			b.open(lang, width, "light")
+			ask(b, "showing more of the page", chromedp.EmulateViewport(width, 1500))
+			b.picture(fmt.Sprintf("%s-%d-%s", name, width, lang))
+		}
+	}
+}
