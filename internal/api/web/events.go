@@ -16,6 +16,9 @@ func (v *view) events() {
 			onlyFromThatNode := e.Node == h.Node && !control.Shared(e.Code) && (e.Kind != "node" || e.Subject == h.Node)
 			if h.Node == v.Node || onlyFromThatNode {
 				e.Time = e.Time.Add(h.behind)
+				if e.What == "ends" || e.What == control.ProbesAnswered {
+					e.Detail = "" // it describes the fault that is over
+				}
 				v.Events = append(v.Events, e)
 			}
 		}
