@@ -38,7 +38,9 @@ func TestLeadingAlarms(t *testing.T) {
 			[]string{"node-dead|a||", "no-standby|web||c"}, []string{"warning node-dead a", "warning no-standby web"},
 		},
 		"a dead peer's tunnel": {[]string{"node-dead|a||", "forwarding|a||"}, []string{"warning node-dead a"}},
-		"two faults":           {[]string{"node-dead|a||", "cannot-serve|web@c||"}, []string{"warning node-dead a", "warning cannot-serve web@c"}},
+		"two faults": {
+			[]string{"node-dead|a||", "cannot-serve|web@c||"}, []string{"warning node-dead a", "warning cannot-serve web@c"},
+		},
 	} {
 		var alarms []Alarm
 		for _, text := range c.alarms {
