@@ -132,7 +132,8 @@ func TestDoctorFindsForeignBFDBehindFirewalld(t *testing.T) {
 	p.lb1.Start("bfd", "socat", "-u", "UDP-RECV:3784", "/dev/null")
 	finding := p.waitFinding(p.lb1, p.lb1, control.SeverityWarning, "firewall-reload")
 	shell(p.lb1, finding.Correction)
-	if d := p.doctor(p.lb1); slices.Contains(d.Findings, finding) {
+	sameEvidence := func(f control.Finding) bool { return f.Evidence == finding.Evidence }
+	if d := p.doctor(p.lb1); slices.ContainsFunc(d.Findings, sameEvidence) {
 		t.Errorf("the correction has not helped: %+v", d.Findings)
 	}
 }
