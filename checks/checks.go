@@ -39,6 +39,9 @@ type Result struct {
 	// Warning is set when a command exited with status 1 and this counted as OK.
 	Warning bool `json:"warning,omitempty"`
 
+	// Expiring says which of the target's certificates expires soon, and when. Unlike Degraded it changes no state.
+	Expiring string `json:"-"`
+
 	// Blind is set when this host lacked the resources to probe (descriptors, memory, ports). The result
 	// is no evidence about the target and changes no state.
 	Blind bool `json:"blind,omitempty"`

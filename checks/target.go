@@ -223,11 +223,14 @@ func (e *everyAddress) join(addrs []netip.Addr, results []Result) (out Result) {
 		if res.Blind {
 			blind++
 		}
+		if out.Expiring == "" && res.Expiring != "" {
+			out.Expiring = fmt.Sprintf("at %s, %s", addrs[i], res.Expiring)
+		}
 		all.add(&members[i], 1)
 	}
 	need := e.min.Need(len(addrs))
 	text := fmt.Sprintf("%d of %d addresses of %s passed, %d required", all.up, len(addrs), e.target.Host, need)
-	out.Detail = withReasons(text, members)
+	out.Detail = joined(withReasons(text, members), out.Expiring)
 	if len(addrs) == 1 {
 		out.Detail = joined(fmt.Sprintf("%s is the only address of %s", addrs[0], e.target.Host), results[0].Detail)
 	}

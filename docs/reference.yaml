@@ -515,6 +515,8 @@ checks:
     min_version: "1.2"
     # also offer cipher suites with RSA key exchange, CBC-SHA256 or 3DES
     legacy_ciphers: false
+    # days before a certificate's end to warn; -1: never (default 14)
+    warn_days: 14
   atm-echo:
     type: iso8583
     # the target, in place of the service's servers; self is the node
@@ -641,6 +643,8 @@ checks:
     min_version: "1.2"
     # also offer cipher suites with RSA key exchange, CBC-SHA256 or 3DES
     legacy_ciphers: false
+    # days before a certificate's end to warn; -1: never (default 14)
+    warn_days: 14
     # TCP keepalive interval in whole seconds; three misses are a failure (default 1s)
     keepalive: 2s
   drained-file:
@@ -765,6 +769,8 @@ checks:
     min_version: "1.2"
     # also offer cipher suites with RSA key exchange, CBC-SHA256 or 3DES
     legacy_ciphers: false
+    # days before a certificate's end to warn; -1: never (default 14)
+    warn_days: 14
   limits-replica:
     type: mysql
     address: "10.9.1.7:3306"
@@ -791,6 +797,8 @@ checks:
     min_version: "1.2"
     # also offer cipher suites with RSA key exchange, CBC-SHA256 or 3DES
     legacy_ciphers: false
+    # days before a certificate's end to warn; -1: never (default 14)
+    warn_days: 14
   node-load:
     type: load
     interval: 5s
@@ -844,6 +852,8 @@ checks:
     min_version: "1.2"
     # also offer cipher suites with RSA key exchange, CBC-SHA256 or 3DES
     legacy_ciphers: false
+    # days before a certificate's end to warn; -1: never (default 14)
+    warn_days: 14
   pay-replica:
     type: postgres
     address: "10.9.1.8:5432"
@@ -970,6 +980,8 @@ checks:
     min_version: "1.2"
     # also offer cipher suites with RSA key exchange, CBC-SHA256 or 3DES
     legacy_ciphers: false
+    # days before a certificate's end to warn; -1: never (default 14)
+    warn_days: 14
   sign-web:
     type: https
     # request method (default GET)
@@ -1001,6 +1013,8 @@ checks:
     min_version: "1.2"
     # also offer cipher suites with RSA key exchange, CBC-SHA256 or 3DES
     legacy_ciphers: false
+    # days before a certificate's end to warn; -1: never (default 14)
+    warn_days: 14
   staff-ldap:
     type: ldap
     address: "10.9.1.7:389"
@@ -1028,6 +1042,8 @@ checks:
     min_version: "1.2"
     # also offer cipher suites with RSA key exchange, CBC-SHA256 or 3DES
     legacy_ciphers: false
+    # days before a certificate's end to warn; -1: never (default 14)
+    warn_days: 14
   staff-ldap-plain:
     type: ldap
     address: "10.9.1.8:389"

@@ -16,13 +16,14 @@ import (
 const ftpFileLimit = 1 << 20 // bytes of a file that are read
 
 type ftpOptions struct {
-	User         string `yaml:"user" default:"anonymous" doc:"login user name"`
-	Password     string `yaml:"password" secret:"true" doc:"the user's password"`
-	PasswordFile string `yaml:"password_file" doc:"file whose first line is the password"`
-	Directory    string `yaml:"directory" doc:"directory to change to"`
-	File         string `yaml:"file" doc:"file to fetch, at most its first MiB, over a passive connection"`
-	TLS          string `yaml:"tls" default:"none" enum:"none,explicit" doc:"whether to upgrade to TLS with AUTH TLS (RFC 4217)"`
-	clientTLS    `yaml:",inline"`
+	User          string `yaml:"user" default:"anonymous" doc:"login user name"`
+	Password      string `yaml:"password" secret:"true" doc:"the user's password"`
+	PasswordFile  string `yaml:"password_file" doc:"file whose first line is the password"`
+	Directory     string `yaml:"directory" doc:"directory to change to"`
+	File          string `yaml:"file" doc:"file to fetch, at most its first MiB, over a passive connection"`
+	TLS           string `yaml:"tls" default:"none" enum:"none,explicit" doc:"whether to upgrade to TLS with AUTH TLS (RFC 4217)"`
+	clientTLS     `yaml:",inline"`
+	expiryWarning `yaml:",inline"`
 }
 
 func (o *ftpOptions) Problems() checks.Problems {
@@ -34,7 +35,7 @@ func (o *ftpOptions) Problems() checks.Problems {
 			ps.Add(setting.key, "has characters that are invalid in an FTP command")
 		}
 	}
-	return append(ps, o.tlsProblems(o.TLS == "explicit", "tls: explicit")...)
+	return append(ps, o.optionalTLSProblems(o.expiryWarning, o.TLS == "explicit", "tls: explicit")...)
 }
 
 func (o *ftpOptions) Prober(t checks.Target) (checks.Prober, error) {
@@ -46,7 +47,7 @@ func (o *ftpOptions) Prober(t checks.Target) (checks.Prober, error) {
 		return nil, fmt.Errorf("the password in %s has characters that are invalid in an FTP command", o.PasswordFile)
 	}
 	cfg, err := o.tlsConfig()
-	return newSessionProber(t, "tcp", "FTP", func(s *session) string {
+	return o.newTLSProber(t, "FTP", func(s *session) string {
 		p := ftpSession{s, cfg.Clone()}
 		// Servers require the data connection to resume the control connection's TLS session, as proof
 		// that both belong to the same client.

@@ -68,6 +68,7 @@ func TestFTPFailureModes(t *testing.T) {
 			{"no such file", &ftpOptions{File: "gone"}, 7601, "answer: ...answered 550 \"Failed to open file.\" to RETR..."},
 			{"wants TLS", login, 7602, "answer: ...answered 530..."},
 			{"no TLS", secure, 7601, "answer: ...to AUTH, wanted 234..."},
+			{"certificate ends soon", warningEarly(secure), 7602, warnedEarly},
 			{"certificate expired", secure, 7603, "tls: certificate expired 3 days ago"},
 		})
 	})

@@ -29,14 +29,15 @@ const (
 
 // grpcOptions are the settings of a grpc check, which calls grpc.health.v1.Health/Check once.
 type grpcOptions struct {
-	Service   string `yaml:"service" doc:"the service to ask for; the server as a whole by default"`
-	Authority string `yaml:"authority" doc:"the :authority to send; server_name or the target by default"`
-	TLS       bool   `yaml:"tls" doc:"speak TLS"`
-	clientTLS `yaml:",inline"`
+	Service       string `yaml:"service" doc:"the service to ask for; the server as a whole by default"`
+	Authority     string `yaml:"authority" doc:"the :authority to send; server_name or the target by default"`
+	TLS           bool   `yaml:"tls" doc:"speak TLS"`
+	clientTLS     `yaml:",inline"`
+	expiryWarning `yaml:",inline"`
 }
 
 func (o *grpcOptions) Problems() checks.Problems {
-	ps := o.tlsProblems(o.TLS, "tls: true")
+	ps := o.optionalTLSProblems(o.expiryWarning, o.TLS, "tls: true")
 	if strings.ContainsAny(o.Authority, "/ @?#") {
 		ps.Add("authority", "%q is not a host name or host:port", o.Authority)
 	}
@@ -51,7 +52,7 @@ func (o *grpcOptions) Problems() checks.Problems {
 func (o *grpcOptions) Prober(t checks.Target) (checks.Prober, error) {
 	authority := cmp.Or(o.Authority, net.JoinHostPort(cmp.Or(o.ServerName, t.Host), strconv.Itoa(int(t.Port))))
 	cfg, err := o.tlsConfig("h2")
-	return newSessionProber(t, "tcp", "gRPC", func(s *session) string {
+	return o.newTLSProber(t, "gRPC", func(s *session) string {
 		if o.TLS {
 			s.secure(cfg)
 			if tc, ok := s.bounded.Conn.(*tls.Conn); ok && tc.ConnectionState().NegotiatedProtocol != "h2" {

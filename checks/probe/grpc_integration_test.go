@@ -51,9 +51,9 @@ func grpcServer(t *testing.T, cert *tls.Certificate, without bool, options ...gr
 func TestGRPCFailureModes(t *testing.T) {
 	const day = 24 * time.Hour
 	ours, other := newAuthority(t, "Bank CA"), newAuthority(t, "Other CA")
-	good := ours.issue(t, -day, day, "atm.example")
+	good := ours.issue(t, -day, 90*day, "atm.example")
 	expired := ours.issue(t, -30*day, -3*day-time.Hour, "atm.example")
-	foreign := other.issue(t, -day, day, "atm.example")
+	foreign := other.issue(t, -day, 90*day, "atm.example")
 	refuse := grpc.UnaryInterceptor(func(context.Context, any, *grpc.UnaryServerInfo, grpc.UnaryHandler) (any, error) {
 		return nil, status.Error(codes.PermissionDenied, "not from here")
 	})
@@ -76,6 +76,7 @@ func TestGRPCFailureModes(t *testing.T) {
 		{"unknown service", &grpcOptions{Service: "counter"}, plain, "answer: ...the server does not know service counter..."},
 		{"no health service", whole, grpcServer(t, nil, true), "answer: ...the server has no health service..."},
 		{"not permitted", whole, grpcServer(t, nil, false, refuse), "answer: ...refused with PermissionDenied: not from here..."},
+		{"certificate ends soon", warningEarly(trusting), secure, warnedEarly},
 		{"certificate expired", trusting, grpcServer(t, &expired, false), "tls: certificate expired 3 days ago"},
 		{"certificate of another CA", trusting, grpcServer(t, &foreign, false), "tls: ...not trusted: CN=Other CA..."},
 		{"certificate of another name", &grpcOptions{clientTLS: clientTLS{CAFile: ours.file, ServerName: "pos.example"}, TLS: true}, secure,

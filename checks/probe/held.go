@@ -18,8 +18,10 @@ import (
 const heldKeepaliveCount = 3
 
 type heldOptions struct {
-	TLS       bool `yaml:"tls" doc:"make it a TLS connection"`
-	clientTLS `yaml:",inline"`
+	TLS           bool `yaml:"tls" doc:"make it a TLS connection"`
+	clientTLS     `yaml:",inline"`
+	expiryWarning `yaml:",inline"`
+
 	Keepalive time.Duration `yaml:"keepalive" default:"1s" max:"1h" doc:"TCP keepalive interval in whole seconds; three misses are a failure"`
 }
 
@@ -28,7 +30,7 @@ func (o *heldOptions) Problems() checks.Problems {
 	if o.Keepalive%time.Second != 0 {
 		ps.Add("keepalive", "%s is not whole seconds, 1s to 1h", o.Keepalive)
 	}
-	return append(ps, o.tlsProblems(o.TLS, "tls: true")...)
+	return append(ps, o.optionalTLSProblems(o.expiryWarning, o.TLS, "tls: true")...)
 }
 
 func (o *heldOptions) Prober(t checks.Target) (checks.Prober, error) {
@@ -54,7 +56,7 @@ func (p *heldProbe) Inherit(from checks.Holder) {
 
 func (p *heldProbe) Probe(ctx context.Context) checks.Result {
 	if age, held := p.age(); held {
-		return checks.Result{OK: true, Detail: "held for " + age}
+		return p.warnOfExpiry(checks.Result{OK: true, Detail: "held for " + age}, p.heldCertificateEnd())
 	}
 	s := p.connect(ctx, "tcp")
 	if tcp, ok := s.conn.(*net.TCPConn); ok {
@@ -75,7 +77,7 @@ func (p *heldProbe) Probe(ctx context.Context) checks.Result {
 	if s.failed != nil {
 		s.close()
 	}
-	return s.failed.Result("connected, and held from now on")
+	return p.warnOfExpiry(s.failed.Result("connected, and held from now on"), s.certificateEnd)
 }
 
 // heldConn is a connection that is kept between probes and across reloads.
@@ -85,6 +87,8 @@ type heldConn struct {
 	since    time.Time
 	broken   func(checks.Result)
 	released bool
+
+	certificateEnd certificateEnd // as shown when conn was opened
 }
 
 func (l *heldConn) Watch(broken func(checks.Result)) {
@@ -99,6 +103,12 @@ func (l *heldConn) age() (age string, held bool) {
 	return time.Since(l.since).Round(time.Second).String(), l.conn != nil
 }
 
+func (l *heldConn) heldCertificateEnd() certificateEnd {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.certificateEnd
+}
+
 // hold takes over a probe's connection. It fails after Release.
 func (l *heldConn) hold(s *session) bool {
 	l.mu.Lock()
@@ -108,6 +118,7 @@ func (l *heldConn) hold(s *session) bool {
 	}
 	l.conn = s.conn
 	l.since = time.Now()
+	l.certificateEnd = s.certificateEnd
 	go l.listen(s)
 	return true
 }

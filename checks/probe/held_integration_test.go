@@ -17,7 +17,7 @@ func TestHeldFailureModes(t *testing.T) {
 	ca := newAuthority(t, "ours")
 	inNamespace(t, func(t *testing.T) {
 		ipCommand(t, "ip link set lo up")
-		good, goodKey := ca.certFiles(t, -time.Hour, 24*time.Hour, "held.example")
+		good, goodKey := ca.certFiles(t, -time.Hour, 90*day, "held.example")
 		old, oldKey := ca.certFiles(t, -72*time.Hour, -25*time.Hour, "held.example")
 		socat := startServer(t, "tcp 7101", "socat", "TCP4-LISTEN:7101,fork,reuseaddr", "SYSTEM:cat >/dev/null")
 		s1 := startServer(t, "tcp 7102", "openssl", "s_server", "-accept", "7102", "-cert", good, "-key", goodKey, "-quiet")

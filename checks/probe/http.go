@@ -46,6 +46,7 @@ type httpProbe struct {
 	body     *regexp.Regexp
 	follow   bool
 	tls      *tls.Config // its ServerName, if set, also applies after redirects
+	expiry   expiryWarning
 }
 
 func (o *httpOptions) Prober(t checks.Target) (checks.Prober, error) {
@@ -55,7 +56,7 @@ func (o *httpOptions) Prober(t checks.Target) (checks.Prober, error) {
 // probeOf creates the prober for both http and https.
 func (o *httpOptions) probeOf(t checks.Target, scheme string, secure *clientTLS) (*httpProbe, error) {
 	var err error
-	p := &httpProbe{dialer: dialer{t}, follow: o.FollowRedirects}
+	p := &httpProbe{dialer: dialer{t}, follow: o.FollowRedirects, expiry: noExpiryWarning()}
 	if p.want, p.wantText, err = parseStatuses(o.ExpectStatus); err != nil {
 		return nil, err
 	}
@@ -103,12 +104,15 @@ func (o *httpOptions) request(scheme, authority string) (*http.Request, error) {
 func (p *httpProbe) Probe(ctx context.Context) checks.Result {
 	to, f := p.Resolve(ctx)
 	req := p.req
+	var end certificateEnd // the earliest of all hops
 	for hops := 0; f == nil; hops++ {
+		s := p.connectFor(ctx, req, to)
 		var next *http.Request
 		var good string
-		good, next, f = p.exchange(ctx, req, to)
+		good, next, f = p.exchange(s, req)
+		end = end.earlier(s.certificateEnd)
 		if f != nil || next == nil {
-			return f.Result(good)
+			return p.expiry.warnOfExpiry(f.Result(good), end)
 		}
 		if hops == httpMaxRedirects {
 			return checks.Failf(checks.CauseAnswer, "more than %d redirects, the last to %s",
@@ -120,14 +124,16 @@ func (p *httpProbe) Probe(ctx context.Context) checks.Result {
 	return f.Result("")
 }
 
-// exchange sends one request. It returns the success message, or the next request after a redirect.
-func (p *httpProbe) exchange(ctx context.Context, req *http.Request, to netip.AddrPort) (string, *http.Request, *checks.Failure) {
-	var s *session
+// connectFor opens the session for one request.
+func (p *httpProbe) connectFor(ctx context.Context, req *http.Request, to netip.AddrPort) *session {
 	if req.URL.Scheme == "https" {
-		s = p.connectTo(ctx, "tcp", to)
-	} else {
-		s = p.connectPlain(ctx, to)
+		return p.connectTo(ctx, "tcp", to)
 	}
+	return p.connectPlain(ctx, to)
+}
+
+// exchange sends one request, and closes the session. It returns the success message, or the next request after a redirect.
+func (p *httpProbe) exchange(s *session, req *http.Request) (string, *http.Request, *checks.Failure) {
 	defer s.close()
 	resp := p.ask(s, req)
 	if s.failed != nil {

@@ -3,8 +3,9 @@ package probe
 import "rhid/checks"
 
 type httpsOptions struct {
-	httpOptions `yaml:",inline"`
-	clientTLS   `yaml:",inline"`
+	httpOptions   `yaml:",inline"`
+	clientTLS     `yaml:",inline"`
+	expiryWarning `yaml:",inline"`
 }
 
 func (o *httpsOptions) Problems() checks.Problems {
@@ -12,5 +13,10 @@ func (o *httpsOptions) Problems() checks.Problems {
 }
 
 func (o *httpsOptions) Prober(t checks.Target) (checks.Prober, error) {
-	return o.probeOf(t, "https", &o.clientTLS)
+	p, err := o.probeOf(t, "https", &o.clientTLS)
+	if err != nil {
+		return nil, err
+	}
+	p.expiry = o.expiryWarning
+	return p, nil
 }

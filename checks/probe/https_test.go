@@ -106,9 +106,9 @@ func TestHTTPSCertificates(t *testing.T) {
 	}
 	atm := wants("atm.example", httpOptions{})
 	wantStates(t, []state{
-		{"good", wants("atm.example", httpOptions{ExpectBody: "^atm.example HTTP/1.1$"}), with(ours, -day, day, "atm.example"),
+		{"good", wants("atm.example", httpOptions{ExpectBody: "^atm.example HTTP/1.1$"}), with(ours, -day, 90*day, "atm.example"),
 			"ok: HTTP status 200"},
-		{"name from host", wants("", httpOptions{Host: "atm.example:8443"}), with(ours, -day, day, "atm.example"), "ok: HTTP status 200"},
+		{"name from host", wants("", httpOptions{Host: "atm.example:8443"}), with(ours, -day, 90*day, "atm.example"), "ok: HTTP status 200"},
 		{"expired", atm, with(ours, -30*day, -3*day-time.Hour, "atm.example"), "tls: certificate expired 3 days ago"},
 		{"expired just now", atm, with(ours, -30*day, -61*time.Second, "atm.example"), "tls: certificate expired 1 minute ago"},
 		{"wrong name", atm, with(ours, -day, day, "pos.example", "www.example"),
@@ -117,7 +117,7 @@ func TestHTTPSCertificates(t *testing.T) {
 		{"unknown authority", atm, with(other, -day, day, "atm.example"),
 			"tls: certificate comes from an authority that is not trusted: CN=Other CA"},
 		{"anything goes", &httpsOptions{clientTLS: clientTLS{ServerName: "atm.example", SkipVerify: true}},
-			with(other, -30*day, -3*day, "pos.example"), "ok: HTTP status 200"},
+			with(other, -30*day, -3*day, "pos.example"), "ok: HTTP status 200; certificate expired 3 days ago; warn_days is 14"},
 	})
 }
 
@@ -133,10 +133,10 @@ func TestHTTPSClientCertificate(t *testing.T) {
 	pool := x509.NewCertPool()
 	pool.AddCert(ours.cert)
 	to := secure(t, &tls.Config{
-		Certificates: []tls.Certificate{ours.issue(t, -time.Hour, time.Hour, "atm.example")},
+		Certificates: []tls.Certificate{ours.issue(t, -time.Hour, 90*day, "atm.example")},
 		ClientAuth:   tls.RequireAndVerifyClientCert, ClientCAs: pool,
 	})
-	client := ours.issue(t, -time.Hour, time.Hour, "rhid")
+	client := ours.issue(t, -time.Hour, 90*day, "rhid")
 	der, err := x509.MarshalPKCS8PrivateKey(client.PrivateKey)
 	if err != nil {
 		t.Fatal(err)

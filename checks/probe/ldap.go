@@ -20,17 +20,18 @@ const (
 
 // ldapOptions are the settings of an ldap check. By default it reads the root DSE, which needs no bind.
 type ldapOptions struct {
-	BindDN       string `yaml:"bind_dn" doc:"DN to bind as; no bind by default"`
-	Password     string `yaml:"password" secret:"true" doc:"password of bind_dn"`
-	PasswordFile string `yaml:"password_file" doc:"file whose first line is the password, instead of password"`
-	Base         string `yaml:"base" doc:"entry that must be there; without bind_dn it is the root DSE by default"`
-	Filter       string `yaml:"filter" default:"(objectClass=*)" doc:"filter that the entry must match"`
-	TLS          string `yaml:"tls" default:"none" enum:"none,starttls,ldaps" doc:"plain, TLS begun by StartTLS, or TLS from the start"`
-	clientTLS    `yaml:",inline"`
+	BindDN        string `yaml:"bind_dn" doc:"DN to bind as; no bind by default"`
+	Password      string `yaml:"password" secret:"true" doc:"password of bind_dn"`
+	PasswordFile  string `yaml:"password_file" doc:"file whose first line is the password, instead of password"`
+	Base          string `yaml:"base" doc:"entry that must be there; without bind_dn it is the root DSE by default"`
+	Filter        string `yaml:"filter" default:"(objectClass=*)" doc:"filter that the entry must match"`
+	TLS           string `yaml:"tls" default:"none" enum:"none,starttls,ldaps" doc:"plain, TLS begun by StartTLS, or TLS from the start"`
+	clientTLS     `yaml:",inline"`
+	expiryWarning `yaml:",inline"`
 }
 
 func (o *ldapOptions) Problems() checks.Problems {
-	ps := o.tlsProblems(o.overTLS(), "tls: starttls or ldaps")
+	ps := o.optionalTLSProblems(o.expiryWarning, o.overTLS(), "tls: starttls or ldaps")
 	ps = append(ps, eitherKey("password", o.Password, "password_file", o.PasswordFile)...)
 	switch secret := o.Password != "" || o.PasswordFile != ""; {
 	case o.BindDN != "" && !secret:
@@ -62,7 +63,7 @@ func (o *ldapOptions) Prober(t checks.Target) (checks.Prober, error) {
 		return nil, fmt.Errorf("password_file: %w", err)
 	}
 	cfg, err := o.tlsConfig()
-	return newSessionProber(t, "tcp", "LDAP", func(s *session) string {
+	return o.newTLSProber(t, "LDAP", func(s *session) string {
 		if o.TLS == "starttls" {
 			ldapStartTLS(s)
 		}

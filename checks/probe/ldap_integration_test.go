@@ -41,7 +41,7 @@ func startSlapd(t *testing.T, cert tls.Certificate, plain, secure int, more ...s
 func TestLDAPFailureModes(t *testing.T) {
 	const day = 24 * time.Hour
 	ours := newAuthority(t, "Bank CA")
-	good := ours.issue(t, -day, day, "ldap.example")
+	good := ours.issue(t, -day, 90*day, "ldap.example")
 	expired := ours.issue(t, -30*day, -3*day-time.Hour, "ldap.example")
 	rootDSE := &ldapOptions{}
 	entry := &ldapOptions{Base: "dc=bank", Filter: "(o=Bank)"}
@@ -72,6 +72,8 @@ func TestLDAPFailureModes(t *testing.T) {
 				"answer: ...the server shows no entry for dc=bank with (o=Other)..."},
 			{"bind needs TLS", binds, 390, "answer: ...confidentiality required (13)..."},
 			{"login needed", rootDSE, 390, "answer: ...authentication required..."},
+			{"certificate ends soon, StartTLS", warningEarly(starts), 389, warnedEarly},
+			{"certificate ends soon, ldaps", warningEarly(ldaps), 636, warnedEarly},
 			{"certificate expired, StartTLS", starts, 390, "tls: certificate expired 3 days ago"},
 			{"certificate expired, ldaps", ldaps, 637, "tls: certificate expired 3 days ago"},
 			{"certificate of another name", &otherName, 389, "tls: certificate is for ldap.example, not for other.example"},

@@ -19,10 +19,11 @@ type mysqlOptions struct {
 	databaseLogin `yaml:",inline"`
 	TLS           bool `yaml:"tls" doc:"ask for TLS, and fail where the server has none"`
 	clientTLS     `yaml:",inline"`
+	expiryWarning `yaml:",inline"`
 }
 
 func (o *mysqlOptions) Problems() checks.Problems {
-	return append(o.tlsProblems(o.TLS, "tls: true"), o.loginProblems(o.User, o.Database)...)
+	return append(o.optionalTLSProblems(o.expiryWarning, o.TLS, "tls: true"), o.loginProblems(o.User, o.Database)...)
 }
 
 // Warning describes valid settings that `rhid config check` advises against.

@@ -100,7 +100,7 @@ func TestMySQLFailureModes(t *testing.T) {
 		ipCommand(t, "ip address add 10.1.1.1/32 dev lo")
 		ipCommand(t, "ip address add 10.1.1.2/32 dev lo")
 		dir := checktest.OwnedDir(t, "mysql")
-		writeKeyPair(t, "mysql", dir, ours.issue(t, -day, day, "db.example"))
+		writeKeyPair(t, "mysql", dir, ours.issue(t, -day, 90*day, "db.example"))
 		db := startMariaDB(t, dir)
 		checktest.Eventually(t, "the server is up", func() bool { return probeOnce(t, plain, on(3306, probeLimit)).OK })
 		full := func(t *testing.T) func() {
@@ -133,6 +133,7 @@ func TestMySQLFailureModes(t *testing.T) {
 			{"healthy", plain, 3306, "ok: the server accepts connections, and refused this login: Access denied..."},
 			{"healthy after 12 probes", plain, remote, "ok: the server accepts connections, and refused this login: Access denied..."},
 			{"healthy, login taken", &mysqlOptions{User: "root"}, 3306, "ok: the server accepts connections"},
+			{"certificate ends soon", warningEarly(secure), 3306, warnedEarly},
 			{"healthy, TLS", secure, 3306, "ok: the server accepts connections, and refused this login: Access denied..."},
 			{"hung process", plain, while{3306, db.hung}, "timeout: connected, but no MySQL greeting within 300ms"},
 			{"login refused", &mysqlOptions{User: "atm"}, 3306, "answer: ...Access denied for user 'atm'@..."},

@@ -60,7 +60,7 @@ func (a *mysqlAttempt) run() {
 			a.wrongProtocol()
 		}
 		a.close()
-		a.result = cmp.Or(a.tlsFailure.Load(), a.failed).Result(good)
+		a.result = a.options.warnOfExpiry(cmp.Or(a.tlsFailure.Load(), a.failed).Result(good), a.certificateEnd)
 		a.duration = time.Since(start)
 		close(a.done)
 	}()
@@ -79,7 +79,8 @@ func (a *mysqlAttempt) interimResult() checks.Result {
 	case a.options.TLS && !a.secured.Load():
 		awaited = "TLS handshake"
 	case a.options.User == "":
-		return checks.Result{OK: true, Detail: acceptsConnections + ", and delays this login; set user and password_file"}
+		res := checks.Result{OK: true, Detail: acceptsConnections + ", and delays this login; set user and password_file"}
+		return a.options.warnOfExpiry(res, a.certificateEnd)
 	case a.loggedIn.Load():
 		awaited = "answer to the query"
 	}
@@ -159,26 +160,28 @@ func (a *mysqlAttempt) driverTLS() *tls.Config {
 	strict := cfg.Clone()
 	cfg.InsecureSkipVerify = true // VerifyConnection verifies the certificate instead
 	cfg.VerifyConnection = func(state tls.ConnectionState) error {
-		if err := verifyServer(strict, state); err != nil {
+		if err := verifyServer(strict, &state); err != nil {
 			a.tlsFailure.Store(a.handshakeFailure(err, cfg.ServerName, time.Now()))
 			if !a.anonymous() {
 				return err
 			}
 		}
+		a.certificateEnd = certificateEndOf(state) // interimResult reads it only after secured is set
 		a.secured.Store(true)
 		return nil
 	}
 	return cfg
 }
 
-// verifyServer verifies a certificate chain as a handshake with cfg would.
-func verifyServer(cfg *tls.Config, state tls.ConnectionState) error {
+// verifyServer verifies a certificate chain as a handshake with cfg would, and records the chains in state.
+func verifyServer(cfg *tls.Config, state *tls.ConnectionState) error {
 	if !cfg.InsecureSkipVerify {
 		opts := x509.VerifyOptions{Roots: cfg.RootCAs, DNSName: cfg.ServerName, Intermediates: x509.NewCertPool()}
 		for _, cert := range state.PeerCertificates[1:] {
 			opts.Intermediates.AddCert(cert)
 		}
-		if _, err := state.PeerCertificates[0].Verify(opts); err != nil {
+		var err error
+		if state.VerifiedChains, err = state.PeerCertificates[0].Verify(opts); err != nil {
 			return &tls.CertificateVerificationError{UnverifiedCertificates: state.PeerCertificates, Err: err}
 		}
 	}

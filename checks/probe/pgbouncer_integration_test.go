@@ -33,7 +33,7 @@ auth_file = %s
 
 func TestPgBouncer(t *testing.T) {
 	const trust, scram, md5, authQuery, full = 6432, 6433, 6434, 6435, 6436
-	cert := newAuthority(t, "Bank CA").issue(t, -time.Hour, time.Hour, "db.example")
+	cert := newAuthority(t, "Bank CA").issue(t, -time.Hour, 90*day, "db.example")
 	login := func(password string) *postgresOptions {
 		return &postgresOptions{User: "atm", databaseLogin: databaseLogin{Password: password, Query: "SELECT 1"}}
 	}

@@ -44,10 +44,11 @@ type postgresOptions struct {
 	databaseLogin `yaml:",inline"`
 	TLS           bool `yaml:"tls" doc:"ask for TLS (SSLRequest), and fail where the server has none"`
 	clientTLS     `yaml:",inline"`
+	expiryWarning `yaml:",inline"`
 }
 
 func (o *postgresOptions) Problems() checks.Problems {
-	return append(o.tlsProblems(o.TLS, "tls: true"), o.loginProblems(o.User, o.Database)...)
+	return append(o.optionalTLSProblems(o.expiryWarning, o.TLS, "tls: true"), o.loginProblems(o.User, o.Database)...)
 }
 
 // Warning describes valid settings that `rhid config check` advises against.
@@ -65,7 +66,7 @@ func (o *postgresOptions) Prober(t checks.Target) (checks.Prober, error) {
 		return nil, err
 	}
 	cfg, err := o.tlsConfig("postgresql")
-	return newSessionProber(t, "tcp", "PostgreSQL", func(s *session) string {
+	return o.newTLSProber(t, "PostgreSQL", func(s *session) string {
 		if o.TLS {
 			pgSecure(s, cfg)
 		}

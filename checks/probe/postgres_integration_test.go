@@ -111,7 +111,7 @@ func TestPostgresLogins(t *testing.T) {
 	}
 	inNamespace(t, func(t *testing.T) {
 		ipCommand(t, "ip link set lo up")
-		startPostgres(t, ours.issue(t, -time.Hour, time.Hour, "db.example"))
+		startPostgres(t, ours.issue(t, -time.Hour, 90*day, "db.example"))
 		create := login("postgres", "", "DROP USER IF EXISTS atm; CREATE USER atm PASSWORD 'right'; COMMIT", "")
 		checktest.Eventually(t, "the account exists", func() bool { return probeOnce(t, create, on(5432, probeLimit)).OK })
 		wantStates(t, []state{
@@ -135,7 +135,7 @@ func TestPostgresLogins(t *testing.T) {
 func TestPostgresFailureModes(t *testing.T) {
 	const day = 24 * time.Hour
 	ours := newAuthority(t, "Bank CA")
-	good := ours.issue(t, -day, day, "db.example")
+	good := ours.issue(t, -day, 90*day, "db.example")
 	expired := ours.issue(t, -30*day, -3*day-time.Hour, "db.example")
 	plain := &postgresOptions{}
 	secure := &postgresOptions{clientTLS: clientTLS{CAFile: ours.file, ServerName: "db.example"}, TLS: true}
@@ -176,6 +176,7 @@ func TestPostgresFailureModes(t *testing.T) {
 			{"no such database", &postgresOptions{User: "postgres", Database: "atm"}, 5432, "answer: ...does not exist (3D000)"},
 			{"certificate of another name", &postgresOptions{clientTLS: clientTLS{CAFile: ours.file, ServerName: "other.example"}, TLS: true},
 				5432, "tls: certificate is for db.example, not for other.example"},
+			{"certificate ends soon", warningEarly(secure), 5432, warnedEarly},
 			{"certificate expired", secure, while{5432, expire}, "tls: certificate expired 3 days ago"},
 			{"shutting down", plain, while{5432, stopping}, "answer: ...the database system is shutting down (57P03)..."},
 		})

@@ -35,6 +35,8 @@ type session struct {
 
 	backoffLimit time.Duration // set if repeating the failure harms the target
 	certPending  bool          // the server has yet to accept or refuse the client certificate, or its absence
+
+	certificateEnd certificateEnd // of the server, after a handshake
 }
 
 // sessionProber is the prober of a type that runs one session for each probe.
@@ -44,6 +46,7 @@ type sessionProber struct {
 	protocol string // for messages
 	talk     func(s *session) (good string)
 	backoff  backoff
+	expiry   expiryWarning
 }
 
 func newSessionProber(t checks.Target, network, protocol string, talk func(s *session) (good string)) checks.Prober {
@@ -67,7 +70,7 @@ func (p *sessionProber) over(s *session) checks.Result {
 	}
 	s.protocol = p.protocol
 	good := p.talk(s)
-	return s.failed.Result(good)
+	return p.expiry.warnOfExpiry(s.failed.Result(good), s.certificateEnd)
 }
 
 func (d dialer) connect(ctx context.Context, network string) *session {
@@ -132,6 +135,7 @@ func (s *session) secure(cfg *tls.Config) {
 		return
 	}
 	s.certPending = *requested && tc.ConnectionState().Version >= tls.VersionTLS13
+	s.certificateEnd = certificateEndOf(tc.ConnectionState())
 	s.over(tc)
 }
 

@@ -10,13 +10,14 @@ import (
 )
 
 type smtpOptions struct {
-	Helo      string `yaml:"helo" doc:"name that EHLO gives; the name of this host by default"`
-	TLS       string `yaml:"tls" default:"none" enum:"none,starttls,implicit" doc:"after STARTTLS (RFC 3207), or from the start"`
-	clientTLS `yaml:",inline"`
+	Helo          string `yaml:"helo" doc:"name that EHLO gives; the name of this host by default"`
+	TLS           string `yaml:"tls" default:"none" enum:"none,starttls,implicit" doc:"after STARTTLS (RFC 3207), or from the start"`
+	clientTLS     `yaml:",inline"`
+	expiryWarning `yaml:",inline"`
 }
 
 func (o *smtpOptions) Problems() checks.Problems {
-	ps := o.tlsProblems(o.TLS == "starttls" || o.TLS == "implicit", "tls: starttls or implicit")
+	ps := o.optionalTLSProblems(o.expiryWarning, o.TLS == "starttls" || o.TLS == "implicit", "tls: starttls or implicit")
 	if hasControlChars(o.Helo) || strings.Contains(o.Helo, " ") {
 		ps.Add("helo", "%q is not a name", o.Helo)
 	}
@@ -32,7 +33,7 @@ func (o *smtpOptions) Prober(t checks.Target) (checks.Prober, error) {
 		}
 	}
 	cfg, err := o.tlsConfig()
-	return newSessionProber(t, "tcp", "SMTP", func(s *session) string {
+	return o.newTLSProber(t, "SMTP", func(s *session) string {
 		if o.TLS == "implicit" {
 			s.secure(cfg)
 		}

@@ -61,6 +61,8 @@ func TestSMTPFailureModes(t *testing.T) {
 			{"healthy, STARTTLS", starttls, 7502, "ok: ...greeted as..."},
 			{"healthy, TLS", implicit, 7504, "ok: ...greeted as..."},
 			{"hung process", plain, while{7501, exim.hung}, "timeout: connected, but no reply as greeting within 300ms"},
+			{"certificate ends soon, STARTTLS", warningEarly(starttls), 7502, warnedEarly},
+			{"certificate ends soon, TLS", warningEarly(implicit), 7504, warnedEarly},
 			{"no STARTTLS", starttls, 7501, "tls: ...does not offer STARTTLS..."},
 			{"certificate expired", starttls, 7503, "tls: certificate expired 3 days ago"},
 			{"another name", misnamed, 7502, "tls: certificate is for mail.example, not for shop.example"},

@@ -4,17 +4,10 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
-	"crypto/x509"
 	"fmt"
-	"slices"
 	"time"
 
 	"rhid/checks"
-)
-
-const (
-	tlsWarnDays = 14 // by default
-	day         = 24 * time.Hour
 )
 
 type tlsOptions struct {
@@ -46,35 +39,15 @@ func (o *tlsOptions) Prober(t checks.Target) (checks.Prober, error) {
 }
 
 func (o *tlsOptions) evaluate(cs tls.ConnectionState, now time.Time) checks.Result {
-	cert, which := endsFirst(cs)
-	left := cert.NotAfter.Sub(now)
-	warn := cmp.Or(o.WarnDays, tlsWarnDays)
-	until := fmt.Sprintf("%s ends in %s, on %s", which, span(left), cert.NotAfter.UTC().Format(time.DateOnly))
-	switch {
+	end := certificateEndOf(cs)
+	left := end.at.Sub(now)
+	switch warning := end.warning(o.WarnDays, now); {
 	case left <= 0: // seen with skip_verify only
-		return checks.Failf(checks.CauseTLS, "%s expired %s ago", which, span(-left)).Result("")
+		return checks.Failf(checks.CauseTLS, "%s", end.describe(now)).Result("")
 	case left < time.Duration(o.FailDays)*day:
-		return checks.Failf(checks.CauseTLS, "%s; fail_days is %d", until, o.FailDays).Result("")
-	case warn >= 0 && left < time.Duration(warn)*day:
-		return checks.Result{OK: true, Degraded: true, Detail: fmt.Sprintf("%s; warn_days is %d", until, warn)}
+		return checks.Failf(checks.CauseTLS, "%s; fail_days is %d", end.describe(now), o.FailDays).Result("")
+	case warning != "":
+		return checks.Result{OK: true, Degraded: true, Detail: warning}
 	}
-	return checks.Result{OK: true, Detail: fmt.Sprintf("%s; %s", tls.VersionName(cs.Version), until)}
-}
-
-// endsFirst returns the certificate that limits the target's validity: the first to expire in the
-// longest-lived chain.
-func endsFirst(cs tls.ConnectionState) (cert *x509.Certificate, which string) {
-	cert = cs.PeerCertificates[0] // a TLS server always has one
-	var last time.Time
-	for _, chain := range cs.VerifiedChains {
-		first := slices.MinFunc(chain, func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) })
-		if first.NotAfter.After(last) {
-			cert = first
-			last = first.NotAfter
-		}
-	}
-	if cert.Equal(cs.PeerCertificates[0]) {
-		return cert, "certificate"
-	}
-	return cert, "the authority's certificate " + checks.Cut(cert.Subject.String(), 120)
+	return checks.Result{OK: true, Detail: fmt.Sprintf("%s; %s", tls.VersionName(cs.Version), end.describe(now))}
 }

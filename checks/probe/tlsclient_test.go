@@ -39,7 +39,7 @@ func TestTLSVersionsAndCiphers(t *testing.T) {
 
 func TestTLSFilesRenewedOnDisk(t *testing.T) {
 	filesFrom := func(ca *authority) clientTLS {
-		cert := ca.issue(t, -day, day)
+		cert := ca.issue(t, -day, 90*day)
 		key, err := x509.MarshalPKCS8PrivateKey(cert.PrivateKey)
 		if err != nil {
 			t.Fatal(err)
@@ -56,7 +56,7 @@ func TestTLSFilesRenewedOnDisk(t *testing.T) {
 	clients := x509.NewCertPool()
 	clients.AddCert(ca.cert)
 	p, err := newProber(&httpsOptions{clientTLS: used}, secure(t, &tls.Config{
-		Certificates: []tls.Certificate{ca.issue(t, -day, day, "atm.example")}, ClientCAs: clients, ClientAuth: tls.RequireAndVerifyClientCert,
+		Certificates: []tls.Certificate{ca.issue(t, -day, 90*day, "atm.example")}, ClientCAs: clients, ClientAuth: tls.RequireAndVerifyClientCert,
 	}))
 	if err != nil {
 		t.Fatal(err)

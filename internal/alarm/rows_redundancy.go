@@ -214,6 +214,21 @@ func redundancyRows() []Row {
 			},
 		},
 		{
+			Code: "certificate-expiring", Severity: Warning, Scope: OneNode, Headline: Healthy, FromDrift: false,
+			Follows: nil,
+			Grade:   GradeWarning, Command: readRunbook,
+			English: Text{
+				Title:   "A certificate expires soon",
+				Meaning: "A health check passes, but its target's certificate, or one in its chain, expires within `warn_days`. Nothing moves.",
+				Advice:  "Renew the certificate. If it is meant to be short-lived, lower `warn_days` in the check, or set it to -1.",
+			},
+			Chinese: Text{
+				Title:   "证书即将过期",
+				Meaning: "健康检查通过，但目标的证书或其证书链中的某个证书将在 `warn_days` 天内过期。服务不会切换。",
+				Advice:  "更新证书。若证书本就是短期的，请调低检查的 `warn_days`，或设为 -1。",
+			},
+		},
+		{
 			Code: "forwarding", Severity: Warning, Scope: OneNode, Headline: Healthy, FromDrift: true,
 			Follows: []Rule{{SameNode, []string{"node-dead"}}},
 			Grade:   GradeProblem, Command: readRunbook,
@@ -428,6 +443,15 @@ func redundancyRows() []Row {
 				Advice:  "检查本节点的网络，并确认 gossip 端口（默认 7946）的 UDP 和 TCP 均已放行。恢复之前可能发生脑裂。",
 			},
 			Links: []string{"how-to/cluster.md#split-brain"},
+			Variants: []Variant{
+				{
+					Cause: CauseCutOff, Grade: GradeProblem,
+					Command: "ip -brief address # the host must have the node's address, and its uplink must be up",
+					English: "The host has lost its address or its routers too, so the fault is at the host. Check its uplink, and that it " +
+						"still has the node's address.",
+					Chinese: "该主机同时失去了自己的地址或路由器，因此故障在主机本身。请检查其上联链路，并确认它仍有本节点的地址。",
+				},
+			},
 		},
 		{
 			Code: "neighbour-down", Severity: Warning, Scope: OneNode, Headline: Healthy, FromDrift: false,

@@ -68,6 +68,7 @@ type Checks interface {
 	Update([]checks.Spec) error
 	Status() []checks.Status
 	Recent(id string) []checks.Result
+	Expiring() map[string]string
 	Feed(id string, c checks.Counts, at time.Time) bool
 	Progress() uint64
 	Run(context.Context) error

@@ -56,7 +56,7 @@ func (d *Daemon) alarmSnapshot(ctx context.Context, vips func() []announce.VIPSt
 	}
 	d.network.describe(s)
 	d.system.describe(s, d.world)
-	s.Alarms = slices.Concat(s.Alarms, d.diskAlarms(s.View), d.checkWarnings(s.Model))
+	s.Alarms = slices.Concat(s.Alarms, d.diskAlarms(s.View), d.checkWarnings(s.Model), certificateAlarms(d.runner.Expiring()))
 	for _, e := range d.endpoints {
 		s.Alarms = append(s.Alarms, e.alarms(s.Now)...)
 	}

@@ -316,6 +316,7 @@ func (p *checker) Progress() uint64            { return 0 }
 
 func (p *checker) Feed(string, checks.Counts, time.Time) bool { return false }
 func (p *checker) Recent(string) []checks.Result              { return nil }
+func (p *checker) Expiring() map[string]string                { return nil }
 
 func (p *checker) Run(ctx context.Context) error {
 	<-ctx.Done()
