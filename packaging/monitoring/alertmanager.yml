@@ -1,19 +1,19 @@
 # Example: page for alerts that affect clients, and email the rest.
 route:
   receiver: mail
-  group_by: [alertname, service]
+  group_by: [alertname, cluster, cluster_id, service]
   group_wait: 30s
   routes:
-    - matchers: ['alertname=~"RhidNoHolder|RhidAllDown|RhidVIPUnreachable|RhidClientsFailing|RhidProxyFull|RhidDNSNameDown|RhidVIPStranger|RhidVIPSplit"']
+    - matchers: ['alertname=~"Rhid.*"', severity=critical]
       receiver: on-duty
-      group_by: [alertname]  # a site that fails is one call, not fifty
+      group_by: [alertname, cluster, cluster_id]  # a site that fails is one call for each cluster, not fifty
       group_wait: 5s
       repeat_interval: 10m
 inhibit_rules:
   # While a host is down, its sessions and alarms say nothing new.
   - source_matchers: [alertname=RhidHostDown]
     target_matchers: ['alertname=~"RhidSessionDown|RhidNotReady|RhidAlarm"']
-    equal: [instance]
+    equal: [cluster, cluster_id, job, instance]
 receivers:
   - name: on-duty
     webhook_configs: [{url: "https://duty.bank.example/alerts"}]

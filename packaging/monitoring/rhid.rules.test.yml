@@ -35,9 +35,9 @@ tests:
   - name: what is not as wanted, and what was forgotten
     interval: 1m
     input_series:
-      - {series: 'rhid_service_differs_timestamp_seconds{service="atm",instance="a"}', values: "55x1500"}
-      - {series: 'rhid_intent_set_timestamp_seconds{kind="drain",subject="node:a",instance="a"}', values: "0x1500"}
-      - {series: 'rhid_intent_set_timestamp_seconds{kind="drain",subject="node:a",instance="b"}', values: "0x1500"}
+      - {series: 'rhid_service_differs_timestamp_seconds{service="atm",instance="a"}', values: "55x3"}
+      - {series: 'rhid_intent_set_timestamp_seconds{kind="drain",subject="node:a",instance="a"}', values: "-86340x3"}
+      - {series: 'rhid_intent_set_timestamp_seconds{kind="drain",subject="node:a",instance="b"}', values: "-86340x3"}
     alert_rule_test:
       - {eval_time: 1m, alertname: RhidNotAsWanted}
       - eval_time: 2m
@@ -45,8 +45,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, service: atm, instance: a}
             exp_annotations: {summary: "a: a VIP or route of atm has not been as wanted for 1m 5s"}
-      - {eval_time: 24h, alertname: RhidIntentForgotten}
-      - eval_time: 1441m
+      - {eval_time: 1m, alertname: RhidIntentForgotten}
+      - eval_time: 2m
         alertname: RhidIntentForgotten
         exp_alerts:
           - exp_labels: {severity: info, kind: drain, subject: "node:a"}
@@ -186,3 +186,23 @@ tests:
         exp_samples:
           - {labels: '{alertname="RhidVIPStranger",severity="critical"}', value: 1}
           - {labels: '{alertname="RhidAlarm",severity="warning",code="node-dead"}', value: 1}
+  - name: a service that is down is one alert, unless it is drained or another alert says why
+    interval: 1m
+    input_series:
+      - {series: 'rhid_service_state{service="atm",state="down",instance="a"}', values: "1x1"}
+      - {series: 'rhid_service_holders_wanted{service="atm",instance="a"}', values: "1x1"}
+      - {series: 'rhid_service_state{service="drained",state="down",instance="a"}', values: "1x1"}
+      - {series: 'rhid_service_holders_wanted{service="drained",instance="a"}', values: "0x1"}
+      - {series: 'rhid_service_state{service="pos",state="down",instance="a"}', values: "1x1"}
+      - {series: 'rhid_service_holders_wanted{service="pos",instance="a"}', values: "1x1"}
+      - {series: 'rhid_service_holders{service="pos",instance="a"}', values: "0x1"}
+      # The routers still forward to this service, as in a graceful restart.
+      - {series: 'rhid_service_state{service="web",state="degraded",instance="a"}', values: "1x1"}
+      - {series: 'rhid_service_holders_wanted{service="web",instance="a"}', values: "1x1"}
+      - {series: 'rhid_service_holders{service="web",instance="a"}', values: "0x1"}
+    promql_expr_test:
+      - expr: count by (alertname, service) (ALERTS)
+        eval_time: 30s
+        exp_samples:
+          - {labels: '{alertname="RhidServiceDown",service="atm"}', value: 1}
+          - {labels: '{alertname="RhidNoHolder",service="pos"}', value: 1}

@@ -1,123 +1,292 @@
-# Alerts on rhid, for Prometheus. What to do is in docs/reference/alarms.md.
-# Every node reports the whole cluster, so service alerts aggregate across nodes.
+# Alerts on rhid, for Prometheus. docs/how-to/monitoring.md explains them, and docs/reference/alarms.md says what to do.
+#
+# Every alert keeps the labels of your targets, and has the label cluster_id, which the nodes of one cluster share.
+# The rules form one group, because each needs the results of those above it from the same evaluation.
 groups:
   - name: rhid
     rules:
+      # Part 1: which target belongs to which cluster.
+
+      # The time at which each target last named its cluster. The rule reads its own results, so it remembers a target that
+      # is down or has left service discovery, also across a restart of Prometheus. A single node is named after its target.
+      # A target that has never named a cluster is known by its job, and has no cluster_id.
+      - record: rhid:target:last_seen
+        expr: |
+          topk without (cluster_id, last_node) (1,
+            timestamp(rhid_cluster_info{cluster_id!=""})
+            or label_replace(timestamp(rhid_cluster_info{cluster_id=""}), "cluster_id", "$1", "instance", "(.*)")
+            or last_over_time(rhid:target:last_seen{cluster_id!=""}[1d]) > time() - 90 * 86400)
+          or ignoring (cluster_id, last_node) timestamp(up{job="rhid"})
+          or ignoring (cluster_id, last_node) last_over_time(rhid:target:last_seen{cluster_id=""}[1d]) > time() - 7 * 86400
+      # This is 1 for each target. Multiplying by it adds cluster_id to a series. The topk around each use keeps that
+      # working in the five minutes after a restart of Prometheus, when a target may appear with an old and a new cluster_id.
+      - record: rhid:target:info
+        expr: group without (last_node) (rhid:target:last_seen)
+      # This is the metric up, with the cluster of each target.
+      - record: rhid:target:up
+        expr: |
+          up * ignoring (cluster_id, last_node) group_left (cluster_id, last_node)
+            topk without (cluster_id, last_node) (1, rhid:target:last_seen) ^ 0
+      # These targets have left service discovery within a week, and so has the rest of their cluster. A target that has only
+      # got other labels does not count. Nor does one that Prometheus has had no time to scrape since it started.
+      - record: rhid:target:vanished
+        expr: |
+          rhid:target:last_seen > time() - 7 * 86400
+          unless on (job, instance) up
+          unless on (cluster_id) rhid:target:up{cluster_id!=""}
+          and on (job, instance) (count_over_time(rhid:target:up[4m]) or count_over_time(rhid:target:last_seen[90s] offset 90s))
+      # This is 1 for a cluster of which no node answers. The three exceptions are a node of the cluster that answers, one that
+      # answers under a new cluster_id because the first node was removed, and, for a target whose cluster is not known, any
+      # node with the same labels.
+      - record: cluster:silent:info
+        expr: |
+          group without (instance, last_node) (
+            (rhid:target:up == 0 or rhid:target:vanished)
+            unless on (cluster, cluster_id) rhid:target:up{cluster_id!=""} == 1
+            unless on (cluster, last_node) rhid:target:up{last_node!=""} == 1)
+          unless group without (instance, cluster_id, last_node) (rhid:target:up == 1)
+
+      # Part 2: every node reports the whole cluster, so these rules merge the nodes' reports. The last line of each is for
+      # targets whose cluster is not known.
+
+      - record: cluster:rhid_alarms:max
+        expr: |
+          max without (instance) (
+            rhid_alarms
+              * ignoring (cluster_id, code) group_left (cluster_id) topk without (cluster_id) (1, rhid:target:info)
+            or ignoring (cluster_id) rhid_alarms)
+      - record: cluster:rhid_service_state:max
+        expr: |
+          max without (instance) (
+            rhid_service_state
+              * ignoring (cluster_id, service, state) group_left (cluster_id) topk without (cluster_id) (1, rhid:target:info)
+            or ignoring (cluster_id) rhid_service_state)
+      - record: cluster:rhid_service_holders:max
+        expr: |
+          max without (instance) (
+            rhid_service_holders
+              * ignoring (cluster_id, service) group_left (cluster_id) topk without (cluster_id) (1, rhid:target:info)
+            or ignoring (cluster_id) rhid_service_holders)
+      - record: cluster:rhid_service_holders_wanted:max
+        expr: |
+          max without (instance) (
+            rhid_service_holders_wanted
+              * ignoring (cluster_id, service) group_left (cluster_id) topk without (cluster_id) (1, rhid:target:info)
+            or ignoring (cluster_id) rhid_service_holders_wanted)
+      - record: cluster:rhid_service_standbys:max
+        expr: |
+          max without (instance) (
+            rhid_service_standbys
+              * ignoring (cluster_id, service) group_left (cluster_id) topk without (cluster_id) (1, rhid:target:info)
+            or ignoring (cluster_id) rhid_service_standbys)
+      - record: cluster:rhid_service_standbys_expected:max
+        expr: |
+          max without (instance) (
+            rhid_service_standbys_expected
+              * ignoring (cluster_id, service) group_left (cluster_id) topk without (cluster_id) (1, rhid:target:info)
+            or ignoring (cluster_id) rhid_service_standbys_expected)
+      - record: cluster:rhid_service_in_drill:min
+        expr: |
+          min without (instance) (
+            rhid_service_in_drill
+              * ignoring (cluster_id, service) group_left (cluster_id) topk without (cluster_id) (1, rhid:target:info)
+            or ignoring (cluster_id) rhid_service_in_drill)
+      - record: cluster:rhid_service_cannot_serve:max
+        expr: |
+          max without (instance) (
+            rhid_service_cannot_serve
+              * ignoring (cluster_id, service, node, reason) group_left (cluster_id) topk without (cluster_id) (1, rhid:target:info)
+            or ignoring (cluster_id) rhid_service_cannot_serve)
+      - record: cluster:rhid_service_handover:max
+        expr: |
+          max without (instance) (
+            rhid_service_handover
+              * ignoring (cluster_id, service, node, state) group_left (cluster_id) topk without (cluster_id) (1, rhid:target:info)
+            or ignoring (cluster_id) rhid_service_handover)
+      - record: cluster:vip_unreachable:max
+        expr: |
+          max without (instance, state, node) (
+            rhid_vip_path{state="unreachable"}
+              * ignoring (cluster_id, service, vip, from_site, state, node) group_left (cluster_id) topk without (cluster_id) (1, rhid:target:info)
+            or ignoring (cluster_id) rhid_vip_path{state="unreachable"})
+      - record: cluster:rhid_vip_clients:max
+        expr: |
+          max without (instance, vip) (
+            rhid_vip_clients
+              * ignoring (cluster_id, service, node, vip, protocol, port, verdict) group_left (cluster_id) topk without (cluster_id) (1, rhid:target:info)
+            or ignoring (cluster_id) rhid_vip_clients)
+      - record: cluster:rhid_intent_set_timestamp_seconds:max
+        expr: |
+          max without (instance) (
+            rhid_intent_set_timestamp_seconds
+              * ignoring (cluster_id, kind, subject) group_left (cluster_id) topk without (cluster_id) (1, rhid:target:info)
+            or ignoring (cluster_id) rhid_intent_set_timestamp_seconds)
+      # This is 1 while a node has evidence that the service's clients are served. It is 0 while the service is down or
+      # unverified, and while its cluster is silent.
+      - record: cluster:service_served:bool
+        expr: |
+          max without (state) (cluster:rhid_service_state:max{state=~"up|degraded"})
+          or 0 * max without (state) (cluster:rhid_service_state:max)
+          or (0 * cluster:service_served:bool and ignoring (service) cluster:silent:info)
+
+      # Part 3: the alerts. Labels that differ within a cluster, such as a site, split the results of part 2. An alert that
+      # needs all nodes to agree therefore ends with "unless on (cluster, cluster_id, service)", which asks the other parts.
+
+      - alert: RhidClusterDown
+        expr: cluster:silent:info
+        for: 20s
+        labels: {severity: critical}
+        annotations:
+          summary: "no node of the cluster{{ with $labels.cluster_id }} {{ . }}{{ end }} answers; its services are probably down"
       - alert: RhidNoHolder
-        expr: max by (service) (rhid_service_holders) == 0 and max by (service) (rhid_service_holders_wanted) > 0
+        expr: |
+          cluster:rhid_service_holders:max == 0 and cluster:rhid_service_holders_wanted:max > 0
+          unless cluster:service_served:bool == 1
+          unless on (cluster, cluster_id, service) cluster:rhid_service_holders:max{cluster_id!=""} > 0
         for: 5s
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.service }}: no router has a route of any host, and no client reaches it"
       - alert: RhidAllDown
-        expr: max(rhid_alarms{code="all-down"}) > 0
+        expr: max without (code) (cluster:rhid_alarms:max{code="all-down"}) > 0
         for: 5s
         labels: {severity: critical}
         annotations:
           summary: "no node can serve a service whose route is kept; rhid status shows which"
       - alert: RhidVIPUnreachable
-        expr: max by (service, vip, from_site) (rhid_vip_path{state="unreachable"})
+        expr: cluster:vip_unreachable:max
         for: 5s
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.service }}: {{ $labels.vip }} is announced but unreachable{{ with $labels.from_site }} from site {{ . }}{{ end }}"
       - alert: RhidClientsFailing
-        expr: max by (service, node, protocol, port) (rhid_vip_clients{verdict="failing"})
+        expr: max without (verdict) (cluster:rhid_vip_clients:max{verdict="failing"})
         for: 5s
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.service }}: connections to port {{ $labels.port }} fail at {{ $labels.node }}"
       - alert: RhidProxyFull
-        expr: max by (service, node, port) (rhid_vip_clients{verdict="overloaded"})
+        expr: max without (verdict, protocol) (cluster:rhid_vip_clients:max{verdict="overloaded"})
         for: 5s
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.service }}: port {{ $labels.port }} at {{ $labels.node }} is full, and accepts no new connection"
+      # A service is down, no operator has drained it, and none of the alerts above says why.
+      - alert: RhidServiceDown
+        expr: |
+          max without (state) (cluster:rhid_service_state:max{state="down"}) and cluster:rhid_service_holders_wanted:max > 0
+          unless cluster:service_served:bool == 1
+          unless on (cluster, cluster_id, service) cluster:service_served:bool{cluster_id!=""} == 1
+          unless ignoring (alertname, alertstate, severity, vip, from_site, node, protocol, port)
+            ALERTS{alertname=~"RhidNoHolder|RhidVIPUnreachable|RhidClientsFailing|RhidProxyFull"}
+          unless ignoring (alertname, alertstate, severity, service) ALERTS{alertname="RhidAllDown"}
+        for: 15s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.service }} is down for its clients; rhid status says why"
       - alert: RhidDNSNameDown
-        expr: max(rhid_alarms{code="dns-name-down"}) > 0
+        expr: max without (code) (cluster:rhid_alarms:max{code="dns-name-down"}) > 0
         for: 5s
         labels: {severity: critical}
         annotations:
           summary: "no site can serve a DNS name; rhid status names shows which"
       - alert: RhidVIPStranger
-        expr: max(rhid_alarms{code="vip-stranger"}) > 0
+        expr: max without (code) (cluster:rhid_alarms:max{code="vip-stranger"}) > 0
         for: 5s
         labels: {severity: critical}
         annotations:
           summary: "a router uses a route to a VIP from outside the cluster; rhid status names its origin"
       - alert: RhidVIPSplit
-        expr: max(rhid_alarms{code="vip-split"}) > 0
+        expr: max without (code) (cluster:rhid_alarms:max{code="vip-split"}) > 0
         for: 5s
         labels: {severity: critical}
         annotations:
           summary: "a more specific route diverts a part of a VIP block; rhid status names its origin"
       - alert: RhidHandoverBlocked
-        expr: max by (service, node) (rhid_service_handover{state="blocked"})
+        expr: max without (state) (cluster:rhid_service_handover:max{state="blocked"})
         for: 30s
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.service }}: the successor's route is not proven; do not stop {{ $labels.node }}"
       - alert: RhidBackupRoute
-        expr: max by (service, node) (rhid_service_handover{state="backup"})
+        expr: max without (state) (cluster:rhid_service_handover:max{state="backup"})
         for: 30s
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.service }}: {{ $labels.node }} lost the active node and announces a backup route"
       - alert: RhidFewHolders
-        expr: max by (service) (rhid_service_holders) < max by (service) (rhid_service_holders_wanted) and max by (service) (rhid_service_holders) > 0 unless min by (service) (rhid_service_in_drill) == 1
+        expr: |
+          cluster:rhid_service_holders:max < cluster:rhid_service_holders_wanted:max and cluster:rhid_service_holders:max > 0
+          unless cluster:rhid_service_in_drill:min == 1
+          unless on (cluster, cluster_id, service) cluster:rhid_service_holders:max{cluster_id!=""} >= cluster:rhid_service_holders_wanted:max
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.service }}: only {{ $value }} hosts announce it"
       - alert: RhidNoStandby
-        expr: max by (service) (rhid_service_standbys) == 0 and max by (service) (rhid_service_standbys_expected) > 0 and max by (service) (rhid_service_holders) > 0 unless min by (service) (rhid_service_in_drill) == 1
+        expr: |
+          cluster:rhid_service_standbys:max == 0 and cluster:rhid_service_standbys_expected:max > 0 and cluster:rhid_service_holders:max > 0
+          unless cluster:rhid_service_in_drill:min == 1
+          unless on (cluster, cluster_id, service) cluster:rhid_service_standbys:max{cluster_id!=""} > 0
         for: 30s
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.service }}: no node is left to take over"
       - alert: RhidCannotServe
-        expr: count by (node) (max by (service, node) (rhid_service_cannot_serve{reason!="drill"}))
+        expr: count without (service) (max without (reason) (cluster:rhid_service_cannot_serve:max{reason!="drill"}))
         for: 30s
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.node }} is up and cannot serve {{ $value }} of its services; rhid status names the cause"
       - alert: RhidConfigDiffers
-        expr: max(rhid_alarms{code="digest-differs"}) > 0
+        expr: max without (code) (cluster:rhid_alarms:max{code="digest-differs"}) > 0
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: "the nodes run different configurations; rhid status names the keys"
       - alert: RhidHostDown
-        expr: up{job="rhid"} == 0
+        expr: max without (last_node) (rhid:target:up) == 0 unless ignoring (instance) cluster:silent:info
         for: 30s
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }}: rhid does not answer; others have taken over what it held"
+          summary: "{{ $labels.instance }}: rhid does not answer; other nodes do, and rhid status there shows who serves"
       - alert: RhidNotReady
-        expr: rhid_ready == 0
+        expr: |
+          (rhid_ready == 0)
+            * ignoring (cluster_id) group_left (cluster_id) topk without (cluster_id) (1, rhid:target:info)
+          or ignoring (cluster_id) (rhid_ready == 0)
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }}: it has not decided, or lacks router sessions, and cannot take over"
       - alert: RhidSessionDown
-        expr: rhid_bgp_session_up == 0
+        expr: |
+          (rhid_bgp_session_up == 0)
+            * ignoring (cluster_id, neighbour, address) group_left (cluster_id) topk without (cluster_id) (1, rhid:target:info)
+          or ignoring (cluster_id) (rhid_bgp_session_up == 0)
         for: 30s
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }}: no BGP session with {{ $labels.neighbour }}"
       - alert: RhidNotAsWanted
-        expr: time() - rhid_service_differs_timestamp_seconds > 10
+        expr: |
+          (time() - rhid_service_differs_timestamp_seconds > 10)
+            * ignoring (cluster_id, service) group_left (cluster_id) topk without (cluster_id) (1, rhid:target:info)
+          or ignoring (cluster_id) (time() - rhid_service_differs_timestamp_seconds > 10)
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }}: a VIP or route of {{ $labels.service }} has not been as wanted for {{ $value | humanizeDuration }}"
       - alert: RhidIntentForgotten
-        expr: time() - max by (kind, subject) (rhid_intent_set_timestamp_seconds) > 86400
+        expr: time() - cluster:rhid_intent_set_timestamp_seconds:max > 86400
         labels: {severity: info}
         annotations:
           summary: "{{ $labels.kind }} of {{ $labels.subject }} is in force since {{ $value | humanizeDuration }}"
       # rhid's other alarms.
       - alert: RhidAlarm
-        expr: rhid_leading_alarms{severity="warning",code!~"cannot-serve|no-standby|digest-differs"} > 0
+        expr: |
+          (rhid_leading_alarms{severity="warning",code!~"cannot-serve|no-standby|digest-differs"} > 0)
+            * ignoring (cluster_id, code, severity) group_left (cluster_id) topk without (cluster_id) (1, rhid:target:info)
+          or ignoring (cluster_id) (rhid_leading_alarms{severity="warning",code!~"cannot-serve|no-standby|digest-differs"} > 0)
         for: 1m
         labels: {severity: warning}
         annotations:

@@ -57,15 +57,6 @@ func checkParagraph(t *testing.T, page, label string, names []string) {
 	checkPage(t, page, before+"\n"+label+list+".\n"+after)
 }
 
-// submatches returns the first group of each match.
-func submatches(pattern, text string) []string {
-	var all []string
-	for _, m := range regexp.MustCompile(pattern).FindAllStringSubmatch(text, -1) {
-		all = append(all, m[1])
-	}
-	return all
-}
-
 func criticalAlarms() (codes []string) {
 	for _, row := range alarm.Rows() {
 		if row.Severity == alarm.Critical {
@@ -81,7 +72,7 @@ func TestManualListsTheCriticalAlarms(t *testing.T) {
 }
 
 // TestAlertRulesAgreeWithSeverities checks that each critical Prometheus rule is named after a critical alarm,
-// that Alertmanager pages only for such rules, and that the manual lists both.
+// and that the manual lists them.
 func TestAlertRulesAgreeWithSeverities(t *testing.T) {
 	var critical []string
 	withoutRule := criticalAlarms()
@@ -91,6 +82,9 @@ func TestAlertRulesAgreeWithSeverities(t *testing.T) {
 		}
 		name, _, _ := strings.Cut(rule, "\n")
 		critical = append(critical, name)
+		if name == "RhidClusterDown" || name == "RhidServiceDown" {
+			continue // these follow from silence and from the state, and not from an alarm
+		}
 		i := slices.IndexFunc(withoutRule, func(code string) bool {
 			return strings.EqualFold(name, "rhid"+strings.ReplaceAll(code, "-", ""))
 		})
@@ -99,16 +93,8 @@ func TestAlertRulesAgreeWithSeverities(t *testing.T) {
 		}
 		withoutRule = slices.Delete(withoutRule, i, i+1)
 	}
-	matchers := submatches(`alertname=~"([\w|]+)".*\n\s*receiver: on-duty`, read(t, monitoringDir+"alertmanager.yml"))
-	paged := strings.Split(strings.Join(matchers, "|"), "|")
-	for _, name := range paged {
-		if !slices.Contains(critical, name) {
-			t.Errorf("alertmanager.yml pages for %q, which is not a critical rule", name)
-		}
-	}
 	const page = "how-to/monitoring.md"
 	checkParagraph(t, page, "Critical rules: ", critical)
-	checkParagraph(t, page, "Rules for which the Alertmanager example pages: ", paged)
 	if len(withoutRule) > 0 {
 		t.Errorf("critical alarms without a critical rule: %v", withoutRule)
 	}

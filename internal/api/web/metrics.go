@@ -73,6 +73,7 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 		set(boolValue(notReadyReason(snap) == ""))
 	e.histogram("decision_duration_seconds", "Time from an input to a decision.").add(snap.Pace.Decisions)
 	e.histogram("withdraw_duration_seconds", "Time from a verdict until no router has a route of the service.").add(snap.Pace.Withdraws)
+	e.clusterInfo(snap.Model.Config)
 	e.alarms(st.Alarms)
 	e.redundancy(snap)
 	e.states(&st)
@@ -182,7 +183,7 @@ func (e exposition) services(snap *report.Snapshot, st *control.Status) {
 			if h.Share > 0 {
 				share.set(float64(h.Share)/100, s.Name, h.Node)
 			}
-			if h.Exported > 0 {
+			if h.Reached() {
 				out++
 			}
 		}

@@ -160,6 +160,7 @@ rhid_check_duration_seconds_count{check="echo"} 2
 rhid_check_failures_total{cause="timeout",check="echo"} 2
 rhid_check_up{check="echo",target="10.9.0.1:80"} 1
 rhid_check_up{check="echo",target="10.9.0.2:80"} 1
+rhid_cluster_info{cluster_id="rhid@10.1.0.11",last_node="rhid@10.1.0.12"} 1
 rhid_cluster_node_up{node="lb-1"} 1
 rhid_cluster_node_up{node="lb-2"} 0
 rhid_cluster_round_trip_seconds{node="lb-2"} 0.00025
@@ -203,6 +204,19 @@ rhid_vip_path{from_site="bj",node="lb-1",service="s0",state="reached",vip="10.20
 rhid_withdraw_duration_seconds_sum 0.015
 rhid_withdraw_duration_seconds_count 1
 `
+
+// A node whose routers cannot be observed still announces. Without it in the count, RhidNoHolder would page.
+func TestHolderWithoutObservableRoutersCounts(t *testing.T) {
+	snap := busy(t, 1)
+	snap.Services[0].Exported = status.Export{}
+	state := snap.View.Nodes[0].State.Services["s0"]
+	state.Places = 0
+	state.Of = 0
+	snap.View.Nodes[0].State.Services["s0"] = state
+	if _, text := scrape(t, staticSource{snap: snap}); !strings.Contains(text, `rhid_service_holders{service="s0"} 1`) {
+		t.Error(text)
+	}
+}
 
 // A panic during a scrape must not crash the daemon, which would withdraw all routes.
 func TestPanicInScrapeIsRecovered(t *testing.T) {
