@@ -292,9 +292,9 @@ func printRoutes(p page, s control.Status, list bool, now time.Time) {
 	switch {
 	case unlisted == 0 || down: // during an outage, "in sync" would read as good news
 	case len(rows) > 0:
-		p.say("This node's other addresses and routes are in sync: rhid status routes")
+		p.say("This node's other VIPs and routes are in sync: rhid status routes")
 	default:
-		p.say("This node's addresses and routes are in sync: rhid status routes")
+		p.say("This node's VIPs and routes are in sync: rhid status routes")
 	}
 	fmt.Fprintln(p)
 }

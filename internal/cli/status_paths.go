@@ -100,7 +100,7 @@ func pathsText(paths control.Paths) string {
 			text = string(path.State) + prefixed(" from ", strings.Join(path.UnreachableFrom, ", ")) + prefixed(", else ", text)
 		}
 		if path.Port != 0 {
-			text += fmt.Sprintf(" (port %d does not accept connections)", path.Port)
+			text += fmt.Sprintf(" (no service probe connects to port %d)", path.Port)
 		}
 		if path.Site != "" {
 			text = path.Site + ": " + text

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"rhid/internal/alarm"
 	"rhid/internal/api/control"
 	"rhid/internal/test/lab"
 )
@@ -24,7 +25,7 @@ func (p *pair) wantCommand(n *lab.Node, command, status, pattern string) {
 
 func TestWaitFailsIfTheMoveIsUndone(t *testing.T) {
 	t.Parallel()
-	p := startPair(t, design{})
+	p := startPair(t, neverFailBack())
 	p.newConnections(firstPort, 20)
 	repair := filter("input", toVIP+" drop", p.lb1)
 	p.awaitRoute(p.lb2)
@@ -53,9 +54,26 @@ func TestServedClientsProveADrain(t *testing.T) {
 	p.wantRouteHistory("lb-1", "lb-2", "lb-1", "lb-2", "lb-1")
 }
 
+func TestSharedFaultIsOneProblem(t *testing.T) {
+	t.Parallel()
+	p := startPair(t, neverFailBack())
+	p.newConnections(firstPort, 20)
+	p.newConnections(secondPort, 20)
+	filter("input", toPorts+" drop", p.hosts()...)
+	p.WaitFor("advice about the firewall of both nodes", patience, func() bool {
+		status := p.status(p.lb1)
+		groups := control.GroupAlarms(status.Alarms, status.Node)
+		return len(groups) == 1 && groups[0].Cause == alarm.CauseHostFirewall && len(groups[0].FailedNodes()) == 2
+	})
+	const advice = `Advice: .*firewall`
+	p.wantCommand(p.lb1, "status", "1", `is down; .* 1 alarm .*ALARM clients-failing .*`+advice)
+	p.wantCommand(p.lb1, "explain web", "0", `web is down.*`+advice)
+	p.wantCommand(p.lb1, "doctor", "1", `PROBLEM clients-failing .*`+advice+`.* 1 problem,`)
+}
+
 func TestLostAddressIsOneProblem(t *testing.T) {
 	t.Parallel()
-	p := startPair(t, design{})
+	p := startPair(t, neverFailBack())
 	p.lb2.Must("ip", "-4", "address", "flush", "to", lb2Address)
 	p.WaitFor("the isolation and its cause", patience, func() bool {
 		for _, a := range p.status(p.lb2).Alarms {

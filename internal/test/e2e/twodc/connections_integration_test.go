@@ -151,7 +151,7 @@ func testForwardingSetupFails(d *dc) {
 	d.WaitFor("the alarm", dcUp, func() bool { return d.hasForwardingAlarm("a1") })
 	a1.Rhid("undrain", "service:atm@a1", "--wait", "40s")
 	d.waitWire("atm", "a1")
-	d.waitOutput("a2", "rhid status", "does not answer through the tunnel")
+	d.waitOutput("a2", "rhid status -o wide", "does not answer through the tunnel")
 	a1.Must("ip", "link", "del", forward.Device)
 	for _, h := range dcHosts() {
 		d.WaitFor("the end of the alarm on "+h.name, dcUp, func() bool { return !d.hasForwardingAlarm(h.name) })
