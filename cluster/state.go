@@ -72,6 +72,9 @@ type ServiceState struct {
 
 	// Maintenance means that the sender has found a maintenance file (an observation), so failing health checks are expected.
 	Maintenance bool `json:"maintenance,omitempty"`
+	// NeverFailed means that the sender is in its first hold-down, and has not failed since its start or since it got
+	// the service. Only reports read it.
+	NeverFailed bool `json:"never_failed,omitempty"`
 	// Serving is the sender's verdict that its clients do not fail, although other nodes lose their probes of the
 	// service. Those nodes then treat their lost probes as filtered.
 	// It is also true if clients fail only because the sender is overloaded: the load would follow the service.

@@ -9,7 +9,8 @@ func SameServiceState(s, o ServiceState) bool {
 	sameEvidence := slices.Equal(s.Misses, o.Misses) && slices.EqualFunc(s.Paths, o.Paths, samePath) && s.Unprobed == o.Unprobed
 	sameHandover := s.Handover == o.Handover && s.Backup == o.Backup &&
 		s.HandoverDetail == o.HandoverDetail && s.HandoverSince.Equal(o.HandoverSince)
-	sameFitness := s.State == o.State && s.Maintenance == o.Maintenance && sameAttempt(s.LastAttempt(), o.LastAttempt())
+	sameFitness := s.State == o.State && s.Maintenance == o.Maintenance && s.NeverFailed == o.NeverFailed &&
+		sameAttempt(s.LastAttempt(), o.LastAttempt())
 	return sameFitness && sameExport && sameEvidence && sameClients(&s, &o) && sameHandover && sameForwarding(s.Forwarding, o.Forwarding)
 }
 

@@ -11,6 +11,8 @@ type SpotCheck struct {
 
 	// Symptom says how the clients fail, if the verdict is ClientsFailing.
 	Symptom ClientSymptom `json:"symptom,omitempty"`
+	// OneWay means that the port is a UDP port from which no health check expects an answer.
+	OneWay bool `json:"one_way,omitempty"`
 }
 
 // ClientSymptom is the way in which clients fail at a node.
@@ -18,10 +20,11 @@ type ClientSymptom string
 
 // The symptoms.
 const (
-	SymptomDropped    ClientSymptom = "host-firewall" // the host drops or rejects the packets, although something listens
-	SymptomNoListener ClientSymptom = "no-listener"   // no socket listens on the port
-	SymptomNoReturn   ClientSymptom = "no-return"     // the host answers, and the clients do not get the answers
-	SymptomUnanswered ClientSymptom = "unanswered"    // UDP datagrams reach no socket, or get no answer from the VIP
+	SymptomDropped     ClientSymptom = "host-firewall" // the host drops or rejects the packets, although something listens
+	SymptomNoListener  ClientSymptom = "no-listener"   // no socket listens on the port
+	SymptomNoReturn    ClientSymptom = "no-return"     // the host answers, and the clients do not get the answers
+	SymptomUnanswered  ClientSymptom = "unanswered"    // UDP datagrams reach no socket, or get no answer
+	SymptomWrongSource ClientSymptom = "wrong-source"  // a UDP server answers from another address than the VIP
 )
 
 // IsFailure reports that clients fail at the sender, or do not get there.

@@ -21,6 +21,13 @@ func trafficRows() []Row {
 				Advice: "告警列出了每个节点的故障。节点故障时，修复其上的服务；无法发布时，修复它与路由器的会话；已排空时，" +
 					"执行 `rhid undrain`。",
 			},
+			Variants: []Variant{{
+				Cause: CauseChecksFail, Grade: GradeProblem, Command: explainService,
+				EnglishTitle: "The service fails on every node", ChineseTitle: "所有节点故障",
+				English: "The application is down, and the network is not at fault. Repair it, or correct the health check that " +
+					"`rhid explain` names. The route returns by itself.",
+				Chinese: "是应用本身故障，与网络无关。请修复应用，或修正 `rhid explain` 指出的健康检查。路由会自动恢复。",
+			}},
 		},
 		{
 			Code: "all-down", Severity: Critical, Scope: ClusterWide, Headline: Outage, FromDrift: true,
@@ -57,6 +64,19 @@ func trafficRows() []Row {
 					"若客户端其实能访问，则是新的防火墙规则同时丢弃了两种探测。",
 			},
 			Links: []string{"reference/path-probes.md", "how-to/routers.md#change-a-router-that-is-in-service"},
+			Variants: []Variant{{
+				Cause: CauseNothingArrives, Grade: GradeProblem, Command: explainService,
+				English: "Nothing arrives at the port, neither service probes nor clients, so check the access lists of the routers and " +
+					"firewalls in front of the nodes. If a new rule drops only the probes, the alarm ends with the first client.",
+				Chinese: "该端口收不到任何报文，服务探测和客户端都没有到达，请检查节点前面的路由器和防火墙的访问列表。" +
+					"若新规则只丢弃探测，第一个客户端到达后告警即结束。",
+			}, {
+				Cause: CausePortsLost, Grade: GradeProblem, Command: explainService,
+				English: "The route works, and only a port gets no answer. The alarms `stepped-down` say what each node has seen. If its " +
+					"clients' connections failed, check the host's firewall and the listener. If no packet arrived, check the routers.",
+				Chinese: "路由正常，只是端口没有应答。`stepped-down` 告警给出了各节点看到的情况：若客户端的连接失败，" +
+					"请检查主机防火墙和监听；若没有报文到达，请检查路由器。",
+			}},
 		},
 		{
 			Code: "clients-failing", Severity: Critical, Scope: ClusterWide, Headline: ClientsFail, FromDrift: false,
@@ -65,14 +85,18 @@ func trafficRows() []Row {
 			English: Text{
 				Title:   "Clients fail to connect",
 				Meaning: "Clients' packets arrive at the node, and their connections fail. The alarm lasts if no move can help.",
-				Advice:  "On that node, check the listener on the port that the alarm names, the host's firewall and the return route.",
+				Advice: "On that node, check the listener on the port that the alarm names, the host's firewall and the return route. " +
+					"If every node has stepped down, rhid may leave the service where some clients work. After a repair, run " +
+					"`rhid failback` to try the nodes again.",
 			},
 			Chinese: Text{
 				Title:   "客户端连接失败",
 				Meaning: "客户端的报文到达了该节点，但连接失败。切换无济于事时，告警会持续。",
-				Advice:  "告警给出了端口。检查其监听、主机防火墙和回程路由。",
+				Advice: "告警给出了端口。检查其监听、主机防火墙和回程路由。若所有节点都已让位，rhid 可能让服务留在仍有部分客户端可用的节点上。" +
+					"修复后执行 `rhid failback`，重新尝试各节点。",
 			},
-			Links: []string{"getting-started/failures.md#what-the-clients-decide"},
+			Links:    []string{"getting-started/failures.md#what-the-clients-decide"},
+			Variants: failingClientVariants(),
 		},
 		{
 			Code: "proxy-full", Severity: Critical, Scope: ClusterWide, Headline: ClientsFail, FromDrift: false,
@@ -152,6 +176,48 @@ func trafficRows() []Row {
 				Meaning: "路由器上有覆盖 VIP 的更短前缀。VIP 发布期间无害，撤销之后会吸引其流量。",
 				Advice:  "在源头缩小该前缀。",
 			},
+		},
+	}
+}
+
+// failingClientVariants returns the advice for each way in which clients fail at a node.
+func failingClientVariants() []Variant {
+	return []Variant{
+		{
+			Cause: CauseHostFirewall, Grade: GradeProblem,
+			Command: "nft list ruleset # or iptables-save; on each node, admit the port that the alarm names",
+			English: "SYNs arrive and the listener is there, so check the host's firewall. It must admit the port for the VIP, " +
+				"on the standbys too.",
+			Chinese: "SYN 已到达，监听也存在，请检查主机防火墙。它必须放行 VIP 的该端口，备用节点也一样。",
+		},
+		{
+			Cause: CauseNoListener, Grade: GradeProblem,
+			Command: "ss -ltun # on the active node, something must listen on the VIP or on all addresses",
+			English: "Nothing listens on the port at the VIP. Start the server, or have it listen on the VIP or on all addresses. " +
+				"If the port is wrong, correct `ports` or `udp_ports`.",
+			Chinese: "VIP 的该端口没有监听。请启动服务器，或让它监听 VIP 或所有地址。若端口有误，请修正 `ports` 或 `udp_ports`。",
+		},
+		{
+			Cause: CauseNoReturn, Grade: GradeProblem,
+			Command: "ip route # on the active node, follow the route back to the clients",
+			English: "The node's answers leave and nothing comes back, so check the route back to the clients, and whether a router or " +
+				"firewall on it drops packets from the VIP.",
+			Chinese: "节点的应答已发出，但没有任何回应。请检查返回客户端的路由，以及沿途的路由器或防火墙是否丢弃源地址为 VIP 的报文。",
+		},
+		{
+			Cause: CauseUnanswered, Grade: GradeProblem,
+			Command: "nft list ruleset # or iptables-save; on each node, admit the UDP port that the alarm names",
+			English: "Datagrams arrive at the host, and reach no socket or get no answer. Check that the host's firewall admits the UDP " +
+				"port, and that the server answers these clients.",
+			Chinese: "数据报已到达主机，但没有交给套接字，或没有得到应答。请检查主机防火墙是否放行该 UDP 端口，以及服务器是否应答这些客户端。",
+		},
+		{
+			Cause: CauseWrongSource, Grade: GradeProblem,
+			Command: "ss -lun # the server must be bound to the VIP, or answer from the address that was asked",
+			English: "The UDP server answers from the host's own address, and clients discard such answers. Bind it to the VIP, or have it " +
+				"answer from the address that was asked. For Unbound, set `interface-automatic: yes`.",
+			Chinese: "UDP 服务器用主机自己的地址应答，客户端会丢弃这样的应答。请把它绑定到 VIP，或让它用被请求的地址应答。" +
+				"Unbound 需设置 `interface-automatic: yes`。",
 		},
 	}
 }

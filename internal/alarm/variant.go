@@ -1,5 +1,7 @@
 package alarm
 
+import "cmp"
+
 // Cause says what the evidence shows to be wrong, where one code has several possible faults. Programs may match on it.
 type Cause string
 
@@ -12,13 +14,15 @@ const (
 	CauseOldPeer      Cause = "old-peer"      // a peer's release cannot forward
 )
 
-// The causes of an outage. The first four have the values of cluster.ClientSymptom.
+// The causes of an outage. The first five have the values of cluster.ClientSymptom.
 const (
 	CauseHostFirewall   Cause = "host-firewall"   // packets arrive and something listens, but the host drops or rejects them
 	CauseNoListener     Cause = "no-listener"     // no socket listens on the port
 	CauseNoReturn       Cause = "no-return"       // the host's answers leave, and the clients do not get them
-	CauseUnanswered     Cause = "unanswered"      // UDP datagrams reach no socket, or get no answer from the VIP
+	CauseUnanswered     Cause = "unanswered"      // UDP datagrams reach no socket, or get no answer
+	CauseWrongSource    Cause = "wrong-source"    // a UDP server answers from another address than the VIP
 	CauseNothingArrives Cause = "nothing-arrives" // neither probes nor clients arrive at the active node
+	CausePortsLost      Cause = "ports-lost"      // the route works, and only the service probes of some ports are lost
 	CauseChecksFail     Cause = "checks-fail"     // the health checks fail on every node
 )
 
@@ -34,6 +38,8 @@ type Variant struct {
 	Grade            Grade
 	Command          Command
 	English, Chinese string // the advice
+
+	EnglishTitle, ChineseTitle string // only if the row's title would point away from the cause
 }
 
 // For returns the row as it applies to an alarm with the given cause. Without a variant for that cause, which may
@@ -43,6 +49,8 @@ func (r Row) For(cause Cause) Row {
 		if variant.Cause == cause {
 			r.Grade = variant.Grade
 			r.Command = variant.Command
+			r.English.Title = cmp.Or(variant.EnglishTitle, r.English.Title)
+			r.Chinese.Title = cmp.Or(variant.ChineseTitle, r.Chinese.Title)
 			r.English.Advice = variant.English
 			r.Chinese.Advice = variant.Chinese
 		}

@@ -46,10 +46,11 @@ func (ev ClientsObserved) apply(e *Engine) {
 		if s.clients.mode == clientwatch.Packets {
 			ClientWatchTested(ev[vip].Blind).apply(e)
 		}
-		if s.clients.watch.Observe(vip, ev[vip], e.node.Now) {
+		report := e.observeForSpotChecks(s, vip, ev[vip])
+		if s.clients.watch.Observe(vip, report, e.node.Now) {
 			e.markVIP(vip)
 		}
-		if s.retention.ObserveClients(vip, ev[vip], e.node.Now) {
+		if s.retention.ObserveClients(vip, report, e.node.Now) {
 			e.markVIP(vip)
 		}
 	}
@@ -197,10 +198,10 @@ func (e *Engine) endOutdatedWatches(old map[string]*service) {
 	}
 }
 
-// watchClients tells the watcher of a change in what a service needs.
-func (e *Engine) watchClients(s *service) {
+// watchClients tells the watcher of a change in what a service needs, and reports whether there is one.
+func (e *Engine) watchClients(s *service) (changed bool) {
 	if !e.opts.ClientWatch {
-		return
+		return false
 	}
 	requests := s.clients.watch.Set(s.clients.mode, s.view.Model.Conf, e.node.Now, e.node.Config().Cluster.LossTime)
 	if requests != nil && s.clients.mode != clientwatch.Off {
@@ -212,4 +213,5 @@ func (e *Engine) watchClients(s *service) {
 		}
 	}
 	addAll(&e.effects.WatchClients, requests)
+	return requests != nil
 }

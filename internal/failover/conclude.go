@@ -24,6 +24,7 @@ func (e *Engine) conclude(s *service, d *services.Decision, views map[string]ser
 	old := s.plan
 	s.plan = *d
 
+	watchChanged := false
 	if isCandidate {
 		// 2. Let the handover change the plan: it keeps a route that clients may still need, or adds a backup route.
 		e.applyHandover(s, d)
@@ -32,7 +33,7 @@ func (e *Engine) conclude(s *service, d *services.Decision, views map[string]ser
 		s.advanceTakeover(e.opts.PathProbes)
 
 		// 4. Start or end the watch of the clients, as askClients has chosen.
-		e.watchClients(s)
+		watchChanged = e.watchClients(s)
 	}
 
 	// 5. Record a change of the plan in the journal, and carry the plan out.
@@ -41,7 +42,11 @@ func (e *Engine) conclude(s *service, d *services.Decision, views map[string]ser
 		e.carryOut(s, &old, views)
 	}
 
-	// 6. Update the alarms.
+	// 6. Check the clients of the ports that no probe speaks for, and update the alarms.
+	if isCandidate && e.opts.ClientWatch {
+		s.updateSpotChecks()
+		e.requestLooks(s, watchChanged)
+	}
 	e.trackAlarms(s)
 
 	// 7. Tell the peers: by gossip, and by routed answers those that gossip does not reach.

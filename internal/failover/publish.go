@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"rhid/cluster"
+	"rhid/services"
 )
 
 // resetPublished starts this node's gossip state for a new model. The election that follows adds the services.
@@ -73,6 +74,8 @@ func (s *service) published(phase Phase) cluster.ServiceState {
 		Attempt:     s.attempts.published(),
 		Serving:     s.servesClients(),
 		Clients:     s.clients.published.Evidence,
+		SpotChecks:  s.spotChecks.Published(),
+		NeverFailed: s.state.Code == services.CodeFailback && s.fitness.Tracker.Starting(),
 		NoListener:  s.listeners.missing,
 		Listens:     s.listeners.allListen,
 	}

@@ -20,7 +20,8 @@ import (
 // trackAlarms updates the alarms that follow from the plan and the probes.
 func (e *Engine) trackAlarms(s *service) {
 	current := s.status(e.drills)
-	s.alarms.TrackSymptoms(&s.view, &cluster.ServiceState{State: s.state, Clients: s.clients.published.Evidence}, s.evidence.OwnPaths)
+	own := cluster.ServiceState{State: s.state, Clients: s.clients.published.Evidence, SpotChecks: s.spotChecks.Published()}
+	s.alarms.TrackSymptoms(&s.view, &own, s.evidence.OwnPaths)
 	s.alarms.RecordProbes(&s.view, alarms.Probes{
 		Paths:       s.evidence.OwnPaths,
 		Unexplained: !s.view.Remote && s.evidence.HasUnexplainedLoss(),
@@ -91,6 +92,7 @@ func (s *service) status(drills *drill.Runner) status.Service {
 	out.SteppedDownSince = s.alarms.SteppedDownSince
 	out.UndoneSince = s.alarms.UndoneSince
 	out.ClientsSince = s.alarms.ClientsSince
+	out.SpotChecks = s.spotChecks.Published()
 	out.FilteredSince = s.alarms.FilteredSince
 	out.RefusedSince = s.alarms.RefusedSince
 	out.StillNeeded = s.alarms.StillNeeded

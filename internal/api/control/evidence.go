@@ -79,7 +79,8 @@ const (
 	BasisProbesUnanswered Basis = "probes-unanswered" // probes have never passed or are filtered, and no client has come
 	BasisNoProber         Basis = "no-prober"         // no other node probes the port, and no client has come
 	BasisNoDatagram       Basis = "no-datagram"       // no probe tests a UDP port, and no client has come
-	BasisOldConnections   Basis = "old-connections"   // older connections work, but no new one has been seen to
+	BasisOldConnections   Basis = "old-connections"   // older connections work, but no new one has been seen
+	BasisUnconfirmedLoss  Basis = "unconfirmed-loss"  // probes have just been lost
 	BasisSilentNode       Basis = "silent-node"       // the clients go to a node that gossip does not reach
 	BasisChanging         Basis = "changing"          // the active node is not known yet, or is being replaced
 	BasisCutOff           Basis = "cut-off"           // this node reaches neither a peer nor a router

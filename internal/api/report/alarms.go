@@ -30,7 +30,7 @@ func (s *Snapshot) Raised() []control.Alarm {
 		out = append(out, lostRoutes(r)...)
 		out = append(out, shiftAlarms(r)...)
 		out = append(out, drainAlarms(r, s.Now)...)
-		if disturbed[r.Model.Name] {
+		if disturbed[r.Model.Name] || slices.ContainsFunc(r.SpotChecks, cluster.SpotCheck.IsFailure) {
 			out = append(out, s.pathAlarms(r)...)
 		}
 	}
@@ -247,7 +247,9 @@ func (s *Snapshot) isolationAlarm() control.Alarm {
 		a.Cause = alarm.CauseCutOff
 		a.Detail = "this node is cut off from its peers and its routers, and cannot tell whether clients are served; check its uplink"
 	}
-	lostAddress := func(host control.Alarm) bool { return host.Code == control.AlarmHost && host.What == control.HostNodeAddress }
+	lostAddress := func(host control.Alarm) bool {
+		return host.Code == control.AlarmHost && host.What == control.HostNodeAddress
+	}
 	if slices.ContainsFunc(s.Alarms, lostAddress) {
 		a.Cause = alarm.CauseCutOff
 	}

@@ -1,12 +1,15 @@
 package report
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 
 	"rhid/cluster"
+	"rhid/internal/alarm"
 	"rhid/internal/api/control"
+	"rhid/services"
 )
 
 // clients returns what the live nodes see of a service's clients.
@@ -23,21 +26,62 @@ func (s *Snapshot) clients(r *Service) (all []control.Clients) {
 }
 
 // clientAlarms returns the alarms about a node's failing clients. They are raised whether or not a move can help.
-func clientAlarms(r *Service, node string, evidence []cluster.ClientEvidence) (alarms []control.Alarm) {
+// If every other node has failed too, they blame no single node.
+func clientAlarms(r *Service, w *witness, all []witness) (alarms []control.Alarm) {
 	add := func(code string, verdict cluster.ClientVerdict) {
-		var seen []string
-		for _, e := range evidence {
-			if e.Verdict == verdict {
-				seen = append(seen, fmt.Sprintf("%s, %s", e.VIP, e))
-			}
+		seen, cause := w.describeClients(verdict)
+		if seen == nil {
+			return
 		}
-		if seen != nil {
-			alarms = append(alarms, alarmAt(r, node, code, r.ClientsSince, "at "+node+", "+strings.Join(seen, "; and ")))
+		a := alarmAt(r, w.name, code, r.ClientsSince, "at "+w.name+", "+strings.Join(seen, "; and ")+describeCause(cause, "; "))
+		if others := failedAlike(r, w, all); others != nil && verdict == cluster.ClientsFailing {
+			const format = "it has failed on every node, so look for a common cause; now %s; rhid failback tries the nodes again"
+			a = r.Alarm(code, r.ClientsSince, fmt.Sprintf(format, a.Detail))
+			a.InvolvedNodes = slices.Sorted(slices.Values(append(others, w.name)))
 		}
+		a.Cause = cause
+		alarms = append(alarms, a)
 	}
 	add(control.AlarmClientsFailing, cluster.ClientsFailing)
 	add(control.AlarmProxyFull, cluster.ClientsOverloaded)
 	return alarms
+}
+
+// describeClients returns the counts of each port that has a verdict at the node, and the first cause that a spot check shows.
+// Where the failover rules and a spot check agree, it gives the rules' counts, which are renewed.
+func (w *witness) describeClients(verdict cluster.ClientVerdict) (seen []string, cause alarm.Cause) {
+	for _, e := range w.state.Clients {
+		if e.Verdict == verdict {
+			seen = append(seen, fmt.Sprintf("%s, %s", e.VIP, e))
+		}
+	}
+	for _, check := range w.state.SpotChecks {
+		if check.Verdict != verdict {
+			continue
+		}
+		cause = cmp.Or(cause, alarm.Cause(check.Symptom))
+		if w.watchVerdict(port{vip: check.VIP, number: check.Port, udp: check.UDP}).Verdict != verdict {
+			seen = append(seen, fmt.Sprintf("%s, %s", check.VIP, check.ClientEvidence))
+		}
+	}
+	return seen, cause
+}
+
+// failedAlike returns the other live nodes of the service's order, if each of them has stepped down, lacks a listener or
+// sees its clients fail. It returns nil otherwise.
+func failedAlike(r *Service, failing *witness, all []witness) (others []string) {
+	for i := range all {
+		w := &all[i]
+		if w.name == failing.name || !slices.Contains(r.Model.Conf.Order, w.name) {
+			continue
+		}
+		hasGivenUp := w.state.Code == services.CodeSteppedDown || w.state.Code == services.CodeNoListener
+		if seen, _ := w.describeClients(cluster.ClientsFailing); !hasGivenUp && seen == nil {
+			return nil
+		}
+		others = append(others, w.name)
+	}
+	return others
 }
 
 // fullServerAlarms returns proxy-full for each service that this node announces while a health check finds its server full.
@@ -52,17 +96,22 @@ func (s *Snapshot) fullServerAlarms(raised []control.Alarm) (alarms []control.Al
 			continue
 		}
 		id := r.Model.Members[full]
-		alarm := alarmAt(r, self, control.AlarmProxyFull, r.Degraded, fmt.Sprintf("at %s, check %s: %s", self, id, s.Checks[id].Detail))
-		if !slices.ContainsFunc(raised, func(a control.Alarm) bool { return a.Code == alarm.Code && a.What == alarm.What }) {
-			alarms = append(alarms, alarm)
+		isFull := alarmAt(r, self, control.AlarmProxyFull, r.Degraded, fmt.Sprintf("at %s, check %s: %s", self, id, s.Checks[id].Detail))
+		if !slices.ContainsFunc(raised, func(a control.Alarm) bool { return a.Code == isFull.Code && a.What == isFull.What }) {
+			alarms = append(alarms, isFull)
 		}
 	}
 	return alarms
 }
 
 // filterEvidence returns the start of the probes-filtered alarm's detail, which says what shows that the service works.
-func filterEvidence(clients []control.Clients) string {
+func filterEvidence(clients []control.Clients, evidence []control.Evidence) string {
 	const lost = "a firewall drops probes: "
+	served := slices.IndexFunc(evidence, func(e control.Evidence) bool { return e.Basis == control.BasisClients })
+	hasCounts := slices.ContainsFunc(clients, func(c control.Clients) bool { return c.Verdict == string(cluster.ClientsServed) })
+	if served >= 0 && !hasCounts {
+		return fmt.Sprintf("clients are served at %s, but %s", strings.Join(evidence[served].Nodes, ", "), lost)
+	}
 	for _, c := range clients {
 		switch cluster.ClientVerdict(c.Verdict) {
 		case cluster.ClientsServed:

@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -8,6 +9,7 @@ import (
 	"time"
 
 	"rhid/cluster"
+	"rhid/internal/alarm"
 	"rhid/internal/api/control"
 	"rhid/internal/failover/timing"
 	"rhid/services"
@@ -17,17 +19,23 @@ import (
 func (s *Snapshot) pathAlarms(r *Service) []control.Alarm {
 	var alarms []control.Alarm
 	backedUp := false
-	for n := range s.liveNodes {
-		state := n.Service(r.Model.Name)
-		alarms = append(alarms, failedMoveAlarms(r, n.Name, &state)...)
-		alarms = append(alarms, clientAlarms(r, n.Name, state.Clients)...)
+	witnesses := s.witnesses(r)
+	for i := range witnesses {
+		n := &witnesses[i]
+		state := &n.state
+		alarms = append(alarms, failedMoveAlarms(r, n.name, state)...)
+		for _, a := range clientAlarms(r, n, witnesses) {
+			if !slices.ContainsFunc(alarms, func(other control.Alarm) bool { return other.ID() == a.ID() }) {
+				alarms = append(alarms, a)
+			}
+		}
 		switch {
 		case state.Handover == cluster.HandoverBlocked:
-			detail := n.Name + " keeps its route: " + state.HandoverDetail
-			alarms = append(alarms, alarmAt(r, n.Name, control.AlarmHandoverBlocked, state.HandoverSince, detail))
+			detail := n.name + " keeps its route: " + state.HandoverDetail
+			alarms = append(alarms, alarmAt(r, n.name, control.AlarmHandoverBlocked, state.HandoverSince, detail))
 		case state.Backup && state.Handover != cluster.HandoverColdStartBackup && !backedUp:
 			backedUp = true
-			alarms = append(alarms, backupAlarm(r, n.Name, &state)...)
+			alarms = append(alarms, backupAlarm(r, n.name, state)...)
 		}
 	}
 	return append(alarms, s.probeAlarms(r)...)
@@ -53,51 +61,101 @@ func failedMoveAlarms(r *Service, node string, state *cluster.ServiceState) (ala
 	}
 	if state.TakesBackFrom != "" {
 		detail := node + " has taken the service back from " + state.TakesBackFrom + "; repeat the command to try the next node"
-		alarm := alarmAt(r, node, control.AlarmMoveUndone, r.UndoneSince, detail)
-		alarm.InvolvedNodes = []string{state.TakesBackFrom}
-		alarms = append(alarms, alarm)
+		a := alarmAt(r, node, control.AlarmMoveUndone, r.UndoneSince, detail)
+		a.InvolvedNodes = []string{state.TakesBackFrom}
+		alarms = append(alarms, a)
 	}
 	return alarms
 }
 
 // probeAlarms names, for each kind of failing probe, the first such VIP of each node.
-func (s *Snapshot) probeAlarms(r *Service) (alarms []control.Alarm) {
-	add := func(code string, since time.Time, detail string, matches func(cluster.Path) bool, involved ...string) {
-		var found []string
-		for n := range s.liveNodes {
-			paths := n.Service(r.Model.Name).Paths
-			if at := slices.IndexFunc(paths, matches); at >= 0 {
-				found = append(found, describeTarget(paths[at])+" from "+n.Name)
-			}
-		}
-		if found != nil {
-			alarm := r.Alarm(code, since, detail+strings.Join(found, ", "))
-			alarm.InvolvedNodes = involved
-			alarms = append(alarms, alarm)
-		}
+func (s *Snapshot) probeAlarms(r *Service) []control.Alarm {
+	evidence := s.portEvidence(r, s.Paths(r))
+	isOverruled := clientsOverruleProbes(evidence)
+	var alarms []control.Alarm
+	if !isOverruled {
+		alarms = s.unreachableAlarms(r, evidence)
 	}
-	add(control.AlarmUnreachable, r.Unreachable, "announced, but probes get no answer: ",
-		func(p cluster.Path) bool { return p.Unreachable && !p.SoleObserver })
-	if alarms == nil && !r.Unreachable.IsZero() { // during a recovery, each attempt has to confirm the loss again
-		alarms = append(alarms, r.Alarm(control.AlarmUnreachable, r.Unreachable, "probes got no answer, and another node is being tried"))
+	alarms = append(alarms, s.probeAlarm(r, control.AlarmProbesFiltered, r.FilteredSince,
+		"one node has lost it, but that node's router reaches it: ", func(p cluster.Path) bool { return p.Unreachable && p.SoleObserver })...)
+
+	// Whatever makes clients fail also drops probes, and has an alarm of its own. No filter is reported then.
+	clients := s.clients(r)
+	clientsFail := func(e control.Evidence) bool {
+		return e.Basis == control.BasisClientsFail || e.Basis == control.BasisNothingArrives
 	}
-	if alarms != nil && !s.failsOnlyAtPorts(r) {
-		alarms[0].Detail += "; if the routers have no route to it, their filter may lack it: compare it with rhid config router"
-	}
-	add(control.AlarmProbesFiltered, r.FilteredSince, "one node has lost it, but that node's router reaches it: ",
-		func(p cluster.Path) bool { return p.Unreachable && p.SoleObserver })
-	// A full accept queue also drops probes. Failing clients have their own alarms, so no filter is reported then.
-	if clients := s.clients(r); !slices.ContainsFunc(clients, control.Clients.IsOutage) {
-		evidence := filterEvidence(clients)
+	if !slices.ContainsFunc(clients, control.Clients.IsOutage) && !slices.ContainsFunc(evidence, clientsFail) {
+		detail := filterEvidence(clients, evidence)
 		unheard := unheardNodes(r)
-		if unheard != nil {
-			evidence = "a silent node (" + strings.Join(unheard, ", ") + ") may get the probes, or: " + evidence
+		if unheard != nil && !isOverruled {
+			detail = "a silent node (" + strings.Join(unheard, ", ") + ") may get the probes, or: " + detail
 		}
-		add(control.AlarmProbesFiltered, r.FilteredSince, evidence, func(p cluster.Path) bool { return p.Filtered }, unheard...)
+		isFiltered := func(p cluster.Path) bool { return p.Filtered }
+		for _, a := range s.probeAlarm(r, control.AlarmProbesFiltered, r.FilteredSince, detail, isFiltered) {
+			a.InvolvedNodes = unheard
+			alarms = append(alarms, a)
+		}
 	}
-	add(control.AlarmPortRefused, r.RefusedSince, "nothing has ever listened there, or ports is wrong: ",
-		func(p cluster.Path) bool { return p.Service == cluster.ServiceRefused })
+	return append(alarms, s.probeAlarm(r, control.AlarmPortRefused, r.RefusedSince, "nothing has ever listened there, or ports is wrong: ",
+		func(p cluster.Path) bool { return p.Service == cluster.ServiceRefused })...)
+}
+
+// probeAlarm returns an alarm that names the nodes whose probes match after its detail, or none if there are no such nodes.
+func (s *Snapshot) probeAlarm(r *Service, code string, since time.Time, detail string, matches func(cluster.Path) bool) []control.Alarm {
+	var found []string
+	for n := range s.liveNodes {
+		paths := n.Service(r.Model.Name).Paths
+		if at := slices.IndexFunc(paths, matches); at >= 0 {
+			found = append(found, describeTarget(paths[at])+" from "+n.Name)
+		}
+	}
+	if found == nil {
+		return nil
+	}
+	return []control.Alarm{r.Alarm(code, since, detail+strings.Join(found, ", "))}
+}
+
+func isUnreachable(p cluster.Path) bool { return p.Unreachable && !p.SoleObserver }
+
+// clientsOverruleProbes reports that clients are seen to be served, and that no port fails in any site.
+func clientsOverruleProbes(evidence []control.Evidence) bool {
+	isServed := func(e control.Evidence) bool {
+		return e.Basis == control.BasisClients || e.Basis == control.BasisDatagrams
+	}
+	return slices.ContainsFunc(evidence, isServed) && !slices.ContainsFunc(evidence, func(e control.Evidence) bool { return e.Fails() })
+}
+
+// unreachableAlarms returns the alarm vip-unreachable, if probes that used to pass are lost and no client explains that.
+func (s *Snapshot) unreachableAlarms(r *Service, evidence []control.Evidence) []control.Alarm {
+	alarms := s.probeAlarm(r, control.AlarmUnreachable, r.Unreachable, "announced, but probes get no answer: ", isUnreachable)
+	cutOff := slices.IndexFunc(evidence, func(e control.Evidence) bool { return e.Basis == control.BasisNothingArrives })
+	switch {
+	case alarms != nil:
+	case cutOff >= 0:
+		e := &evidence[cutOff]
+		a := r.Alarm(control.AlarmUnreachable, cmp.Or(r.Unreachable, r.ClientsSince), fmt.Sprintf("%s: %s", e.VIP, describe(e)))
+		a.Cause = e.Cause
+		return []control.Alarm{a}
+	case !r.Unreachable.IsZero(): // During a recovery, each attempt has to confirm the loss again.
+		alarms = []control.Alarm{r.Alarm(control.AlarmUnreachable, r.Unreachable, "probes got no answer, and another node is being tried")}
+	default:
+		return nil
+	}
+	switch {
+	case !s.failsOnlyAtPorts(r):
+		alarms[0].Detail += "; if the routers have no route to it, their filter may lack it: compare it with rhid config router"
+	case s.nothingArrives(r):
+		alarms[0].Cause = alarm.CauseNothingArrives
+	default:
+		alarms[0].Cause = alarm.CausePortsLost
+	}
 	return alarms
+}
+
+// nothingArrives reports that some node sees neither probes nor clients arrive at a port.
+func (s *Snapshot) nothingArrives(r *Service) bool {
+	isCutOff := func(c cluster.SpotCheck) bool { return c.Verdict == cluster.ClientsCutOff }
+	return slices.ContainsFunc(s.witnesses(r), func(w witness) bool { return slices.ContainsFunc(w.state.SpotChecks, isCutOff) })
 }
 
 // failsOnlyAtPorts reports that the unanswered probes are all service probes. The VIP's route is then not the cause.
@@ -105,10 +163,11 @@ func (s *Snapshot) failsOnlyAtPorts(r *Service) bool {
 	atPort := false
 	for n := range s.liveNodes {
 		for _, p := range n.Service(r.Model.Name).Paths {
-			if p.Unreachable && p.Port == 0 {
+			isLost := p.Unreachable || p.Suspect
+			if isLost && len(p.LostPorts) == 0 {
 				return false
 			}
-			atPort = atPort || p.Unreachable
+			atPort = atPort || isLost
 		}
 	}
 	return atPort
@@ -137,16 +196,16 @@ func backupAlarm(r *Service, backup string, state *cluster.ServiceState) []contr
 // raised holds the alarms of the current routes, which are not repeated.
 func (s *Snapshot) refusalAlarms(raised []control.Alarm) []control.Alarm {
 	current := map[string]bool{}
-	for _, alarm := range raised {
-		current[alarm.Service] = current[alarm.Service] || alarm.Code == control.AlarmRouteRefused
+	for _, a := range raised {
+		current[a.Service] = current[a.Service] || a.Code == control.AlarmRouteRefused
 	}
 	var alarms []control.Alarm
 	for i := range s.Services {
 		if r := &s.Services[i]; r.Refusal.Reason != "" && !current[r.Model.Name] {
-			alarm := r.Alarm(control.AlarmRouteRefused, r.Refusal.Since, r.Refusal.Reason)
-			alarm.What = r.Refusal.Subject
-			alarm.Upgrade() // the engine keeps only the subject, in its released form
-			alarms = append(alarms, alarm)
+			a := r.Alarm(control.AlarmRouteRefused, r.Refusal.Since, r.Refusal.Reason)
+			a.What = r.Refusal.Subject
+			a.Upgrade() // the engine keeps only the subject, in its released form
+			alarms = append(alarms, a)
 		}
 	}
 	return alarms

@@ -20,7 +20,7 @@ type Assessment struct {
 	State        control.ServiceState
 	Summary      string // why it is not up
 	Delivery     control.Delivery
-	FailingSince time.Time          // zero unless clients fail
+	FailingSince time.Time          // zero unless clients fail, and something shows since when
 	Evidence     []control.Evidence // without Detail, which only a full report needs
 }
 
@@ -143,6 +143,8 @@ func unroutedEvidence(r *Service) (control.ServiceState, control.Basis) {
 		return control.StateDown, control.BasisDrained
 	case r.Plan.Defers():
 		return control.StateUnverified, control.BasisSilentNode
+	case r.Short.IsZero() && !r.Unreachable.IsZero(): // A recovery is between two attempts.
+		return control.StateDown, control.BasisProbesLost
 	case r.Short.IsZero() || r.State.Code == services.CodeRefused:
 		return control.StateUnverified, control.BasisChanging
 	case r.FailsEverywhere():
@@ -156,6 +158,7 @@ func unroutedEvidence(r *Service) (control.ServiceState, control.Basis) {
 //
 // Any failure counts, and the service has failed as a whole if nothing shows that any client is served. Without a failure,
 // each port of each VIP needs evidence from one site. One is enough, because another may have no live node to probe from.
+// It is not enough while another site is losing its probes.
 func sumUp(all []control.Evidence) (control.Delivery, *control.Evidence) {
 	var failure, missing *control.Evidence
 	anyWorks := false
@@ -171,7 +174,9 @@ func sumUp(all []control.Evidence) (control.Delivery, *control.Evidence) {
 		}
 	}
 	for i := range all {
-		if e := &all[i]; !shown[portOf(e)] && (missing == nil || missing.Basis == control.BasisNoProber) {
+		e := &all[i]
+		lacksEvidence := !shown[portOf(e)] || e.Basis == control.BasisUnconfirmedLoss
+		if lacksEvidence && (missing == nil || missing.Basis == control.BasisNoProber) {
 			missing = e
 		}
 	}
@@ -204,7 +209,7 @@ func (s *Snapshot) failingSince(r *Service) time.Time {
 	if since.IsZero() && keepsFailedRoute(r) && len(r.Redundancy.Faults) > 0 {
 		return lastFault(r)
 	}
-	return cmp.Or(since, r.Short, r.Changed)
+	return cmp.Or(since, r.Short)
 }
 
 // weaknessOf says what a service lacks in redundancy, or returns "".
@@ -233,8 +238,25 @@ func (s *Snapshot) roles(r *Service, v *control.Service) map[string]control.Role
 			return h.Node == c.Node && strings.HasSuffix(h.State, string(cluster.HandoverBackup))
 		})
 		roles[c.Node] = roleOf(c, announces && (c.Chosen || backup), announces, s.hasLeft(c.Node))
+		if roles[c.Node] == control.RoleHeldDown && s.isNewStandby(r, c.Node) {
+			roles[c.Node] = control.RoleStandby
+		}
 	}
 	return roles
+}
+
+// isNewStandby reports that a node's hold-down keeps it from nothing: it has never failed, and the order prefers an active node.
+func (s *Snapshot) isNewStandby(r *Service, node string) bool {
+	order := r.Model.Conf.Order
+	isPreferred := func(c services.Candidate) bool {
+		return c.Chosen && slices.Index(order, c.Node) < slices.Index(order, node)
+	}
+	for n := range s.liveNodes {
+		if n.Name == node {
+			return n.Service(r.Model.Name).NeverFailed && slices.ContainsFunc(r.Plan.Candidates, isPreferred)
+		}
+	}
+	return false
 }
 
 func (s *Snapshot) hasLeft(node string) bool {

@@ -88,6 +88,14 @@ func (s *Snapshot) portEvidence(r *Service, paths control.Paths) (all []control.
 			all = append(all, e)
 		}
 	}
+	// Between two attempts of a recovery, no probe has a result. The outage goes on until something shows a success.
+	isKnown := func(e control.Evidence) bool { return e.State != control.StateUnverified }
+	if !r.Unreachable.IsZero() && !slices.ContainsFunc(all, isKnown) {
+		for i := range all {
+			all[i].State = control.StateDown
+			all[i].Basis = control.BasisProbesLost
+		}
+	}
 	return all
 }
 
@@ -149,13 +157,13 @@ func (v *siteView) success(p port) control.Evidence {
 		return e
 	}
 	e.Basis = control.BasisClients
-	if p.udp && !slices.Contains(v.service.AnswersDue, p.number) {
-		e.Basis = control.BasisDatagrams
-	}
 	for _, w := range v.servers {
 		drawsSite := w.site == v.path.Site || slices.Contains(v.path.Nodes, w.name)
 		if drawsSite && w.serves(p) {
 			e.Nodes = append(e.Nodes, w.name)
+			if w.spotCheck(p).OneWay {
+				e.Basis = control.BasisDatagrams
+			}
 		}
 	}
 	return e
@@ -231,6 +239,13 @@ func (v *siteView) isUnreachable(p port) bool {
 	})
 }
 
+// hasUnconfirmedLoss is like isUnreachable, for a loss that has not lasted for long enough yet.
+func (v *siteView) hasUnconfirmedLoss(p port) bool {
+	return v.anyProbes(p, func(w *witness, probes *cluster.Path) bool {
+		return probes.Suspect && !probes.SoleObserver && !probes.Filtered && p.isLostIn(probes) && !w.servesAnyPortOf(p.vip)
+	})
+}
+
 // silentFailure returns the evidence against a port at which no client is seen. It has no State if there is none.
 func (v *siteView) silentFailure(p port) control.Evidence {
 	down := control.Evidence{State: control.StateDown}
@@ -243,19 +258,15 @@ func (v *siteView) silentFailure(p port) control.Evidence {
 	refused := func(_ *witness, probes *cluster.Path) bool {
 		return probes.Service == cluster.ServiceRefused && probes.Port == p.number && !p.udp
 	}
-	// During a recovery, each attempt has to confirm the loss again, and the outage goes on meanwhile.
-	stillLost := func(w *witness, probes *cluster.Path) bool {
-		return probes.Suspect && !probes.SoleObserver && !probes.Filtered && p.isLostIn(probes) && !w.servesAnyPortOf(p.vip)
-	}
 	switch {
-	case cutOff != nil && len(cutOff) == len(v.servers):
+	case cutOff != nil && len(cutOff) == len(v.servers) && !v.mayReachSilentNode:
 		down.Basis = control.BasisNothingArrives
 		down.Cause = alarm.CauseNothingArrives
 		down.Nodes = cutOff
 	case v.anyProbes(p, refused):
 		down.Basis = control.BasisPortRefused
 		down.Cause = alarm.CauseNoListener
-	case !v.service.Unreachable.IsZero() && v.anyProbes(p, stillLost):
+	case !v.service.Unreachable.IsZero() && v.hasUnconfirmedLoss(p): // Each attempt of a recovery has to confirm the loss again.
 		down.Basis = control.BasisProbesLost
 	default:
 		return control.Evidence{}
@@ -274,6 +285,8 @@ func (v *siteView) missingEvidence(p port) control.Basis {
 		return control.BasisChanging
 	case slices.ContainsFunc(v.servers, keepsConnections):
 		return control.BasisOldConnections
+	case v.hasUnconfirmedLoss(p):
+		return control.BasisUnconfirmedLoss
 	case p.udp:
 		return control.BasisNoDatagram
 	case v.anyProbes(p, probesOthers):

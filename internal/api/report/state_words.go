@@ -96,7 +96,9 @@ func gapTemplate(e *control.Evidence) string {
 	case e.Basis == control.BasisNoDatagram:
 		return "no client has come to {port}"
 	case e.Basis == control.BasisOldConnections:
-		return "old connections to {port} work, but no new one has been seen to"
+		return "old connections to {port} work, but no new one has been seen"
+	case e.Basis == control.BasisUnconfirmedLoss:
+		return "the probes of {port} have just been lost"
 	case e.Basis == control.BasisSilentNode:
 		return "clients go to a node that this one cannot hear"
 	case e.Basis == control.BasisCutOff:
@@ -128,7 +130,9 @@ func describeCause(cause alarm.Cause, separator string) string {
 	case alarm.CauseNoReturn:
 		return separator + "answers leave, and nothing comes back"
 	case alarm.CauseUnanswered:
-		return separator + "their datagrams reach no socket, or get no answer from the VIP"
+		return separator + "their datagrams reach no socket, or get no answer"
+	case alarm.CauseWrongSource:
+		return separator + "the server answers from another address than the VIP"
 	default:
 		return ""
 	}

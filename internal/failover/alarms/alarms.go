@@ -20,6 +20,7 @@
 package alarms
 
 import (
+	"cmp"
 	"iter"
 	"log/slog"
 	"slices"
@@ -54,14 +55,16 @@ type Service struct {
 	StillNeeded      []string // see status.Service
 	StillNeededSince time.Time
 
+	addedAt        time.Time // when this node got the service
+	wasAnnounced   bool      // some node has announced it since then
 	shortageLogged bool
 	loss           probeLoss
 	failedSince    map[string]time.Time // since when a fault makes each node unavailable
 	wasActive      []string             // nodes that announced as elected ones, and have not been replaced yet
 }
 
-// TrackSymptoms records since when any live node, including this one, reports each symptom. own has this node's State and
-// Clients, and ownPaths has its probe results.
+// TrackSymptoms records since when any live node, including this one, reports each symptom. own has this node's State,
+// Clients and SpotChecks, and ownPaths has its probe results.
 func (s *Service) TrackSymptoms(v *view.Service, own *cluster.ServiceState, ownPaths iter.Seq[cluster.Path]) {
 	var failing, filtered, refused, steppedDown, undone bool
 	notePath := func(path cluster.Path) {
@@ -70,6 +73,7 @@ func (s *Service) TrackSymptoms(v *view.Service, own *cluster.ServiceState, ownP
 	}
 	note := func(state *cluster.ServiceState) {
 		failing = failing || slices.ContainsFunc(state.Clients, cluster.ClientEvidence.IsOutage)
+		failing = failing || slices.ContainsFunc(state.SpotChecks, cluster.SpotCheck.IsFailure)
 		steppedDown = steppedDown || state.Code == services.CodeSteppedDown
 		undone = undone || state.TakesBackFrom != ""
 		for _, path := range state.Paths {
@@ -168,7 +172,8 @@ func (s *Service) TrackShortage(v *view.Service, current *status.Service, ready 
 	}
 	deferred := current.Plan.Defers() // the routers have the route of a silent node, which has an alarm of its own
 	tooFew := current.InRouters(others).Nodes < current.Plan.Wanted
-	short := ready && !deferred && tooFew && (!v.Remote || s.knowsCandidates(v))
+	isComing := s.awaitsFirstChecks(v, current, others)
+	short := ready && !isComing && !deferred && tooFew && (!v.Remote || s.knowsCandidates(v))
 	event := control.Event{Kind: "service", Subject: v.Name, Service: v.Name}
 	if !short && s.shortageLogged {
 		event.What = "announced as asked for again"
@@ -191,6 +196,16 @@ func (s *Service) TrackShortage(v *view.Service, current *status.Service, ready 
 		v.Node.Record(slog.LevelError, event)
 		s.shortageLogged = true
 	}
+}
+
+// awaitsFirstChecks reports that no node has announced a new service yet, because some candidate has no result of its health
+// checks. That is no outage, for as long as a daemon may take to become ready.
+func (s *Service) awaitsFirstChecks(v *view.Service, current *status.Service, others status.Routed) bool {
+	s.addedAt = cmp.Or(s.addedAt, v.Now)
+	s.wasAnnounced = s.wasAnnounced || current.InRouters(others).Nodes > 0
+	isUnchecked := func(c services.Candidate) bool { return c.Alive && c.Fitness == services.Unknown }
+	isNew := !s.wasAnnounced && s.Short.IsZero()
+	return isNew && slices.ContainsFunc(current.Plan.Candidates, isUnchecked) && v.Within(s.addedAt, timing.Ready)
 }
 
 // knowsCandidates reports whether this node can judge a remote service. It cannot while

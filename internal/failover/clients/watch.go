@@ -56,7 +56,7 @@ func (w *Watch) Set(mode clientwatch.Mode, conf *config.Service, now time.Time, 
 	if mode == clientwatch.Off {
 		return requests
 	}
-	request := clientwatch.Request{Mode: mode, Ports: listedPorts(conf)}
+	request := clientwatch.Request{Mode: mode, Ports: ListedPorts(conf)}
 	*w = Watch{request: request, vips: map[netip.Prefix]*vip{}, began: now, lossTime: lossTime}
 	for _, address := range conf.VIPs {
 		w.vips[address] = newVIP(request.Ports)
@@ -74,14 +74,18 @@ func newVIP(listed []clientwatch.Port) *vip {
 	return v
 }
 
+// Request returns how each VIP is being watched.
+func (w *Watch) Request() clientwatch.Request { return w.request }
+
 // Covers reports whether the watch is off, or has exactly the VIPs and ports of a service.
 func (w *Watch) Covers(conf *config.Service) bool {
 	unwatched := func(address netip.Prefix) bool { return w.vips[address] == nil }
 	sameVIPs := len(w.vips) == len(conf.VIPs) && !slices.ContainsFunc(conf.VIPs, unwatched)
-	return w.request.Mode == clientwatch.Off || (sameVIPs && slices.Equal(w.request.Ports, listedPorts(conf)))
+	return w.request.Mode == clientwatch.Off || (sameVIPs && slices.Equal(w.request.Ports, ListedPorts(conf)))
 }
 
-func listedPorts(conf *config.Service) (ports []clientwatch.Port) {
+// ListedPorts returns the TCP and UDP ports that a service lists.
+func ListedPorts(conf *config.Service) (ports []clientwatch.Port) {
 	for _, number := range conf.Ports {
 		ports = append(ports, clientwatch.Port{Number: uint16(number)}) //nolint:gosec // validated
 	}

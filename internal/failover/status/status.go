@@ -12,6 +12,7 @@ import (
 	"rhid/announce"
 	"rhid/checks"
 	"rhid/cluster"
+	"rhid/internal/alarm"
 	"rhid/internal/api/control"
 	"rhid/internal/config/model"
 	"rhid/internal/failover/timing"
@@ -52,7 +53,6 @@ type Service struct {
 	UndoneSince      time.Time // when some node took the service back after a failed move
 
 	SpotChecks []cluster.SpotCheck // what this node has seen of the clients that no probe speaks for
-	AnswersDue []uint16            // the UDP ports at which a health check expects an answer
 
 	StillNeeded      []string // drained nodes that are the last resort or a backup
 	StillNeededSince time.Time
@@ -187,14 +187,20 @@ func TooFew(r *Service, others Routed, now time.Time) *control.Alarm {
 	}
 	code := control.AlarmNoHolder
 	detail := "no router has a route of any node: "
+	var cause alarm.Cause
 	dnsOnly := r.Model.Conf != nil && r.Model.Conf.DNSOnly()
-	if have > 0 {
+	switch {
+	case have > 0:
 		code = control.AlarmFewHolders
 		detail = fmt.Sprintf("%d of %d nodes announce it: ", have, r.Plan.Wanted)
-	} else if dnsOnly {
+	case r.FailsEverywhere():
+		cause = alarm.CauseChecksFail
+		detail = "its health checks fail on every running node, so none announces it: "
+	case dnsOnly:
 		detail = "no node can serve it: "
 	}
 	a := r.Alarm(code, r.Short, detail+strings.Join(candidates, ", "))
+	a.Cause = cause
 	for i := range r.Plan.Candidates {
 		a.InvolvedNodes = append(a.InvolvedNodes, r.Plan.Candidates[i].Node)
 	}

@@ -1,0 +1,190 @@
+package failover
+
+import (
+	"net/netip"
+	"slices"
+
+	"rhid/cluster"
+	"rhid/internal/clientwatch"
+	"rhid/internal/failover/clients"
+	"rhid/internal/failover/spotcheck"
+)
+
+// This file has the active node look at the clients of the ports that no service probe speaks for. Package spotcheck judges
+// them, for the reports alone. It runs after the election, and nothing that it learns goes back into a rule.
+//
+// Capability: reporting.
+
+// spotChecks is the report-only look at the clients of one service.
+type spotChecks struct {
+	spotcheck.Checks
+
+	// looks has the ports that the watcher looks at, for each VIP that is in the mode Look.
+	looks map[netip.Prefix][]clientwatch.Port
+	// answersDue has the UDP ports at which a health check expects an answer.
+	answersDue []uint16
+}
+
+// probeReport is what one live node reports about its probes of a VIP.
+type probeReport struct {
+	cluster.Path
+
+	node       string
+	spotChecks []cluster.SpotCheck
+}
+
+// configureSpotChecks follows a new model.
+func (s *service) configureSpotChecks() {
+	s.spotChecks.answersDue = nil
+	if len(s.view.Model.Conf.UDPPorts) > 0 {
+		s.spotChecks.answersDue = s.view.Model.AnsweringUDPPorts()
+	}
+}
+
+// updateSpotChecks finds the gaps of the probes, and renews the verdicts on their clients.
+func (s *service) updateSpotChecks() {
+	var gaps []spotcheck.Gap
+	var buffer [4]probeReport
+	for own := range s.evidence.OwnPaths {
+		reports := append(buffer[:0], probeReport{Path: own, node: s.view.Node.Self()})
+		for peer := range s.view.Node.LivePeers {
+			state := peer.Service(s.view.Name)
+			if theirs, known := state.PathTo(own.VIP); known {
+				reports = append(reports, probeReport{Path: theirs, node: peer.Name, spotChecks: state.SpotChecks})
+			}
+		}
+		s.spotChecks.TrackProbes(own.VIP, sumUpProbes(reports), s.view.Now)
+		if s.act.Announcing() {
+			gaps = s.appendGaps(gaps, own.VIP, reports)
+		}
+	}
+	s.spotChecks.Update(&s.view.Clock, gaps)
+}
+
+// sumUpProbes sums up the reports on one VIP.
+func sumUpProbes(reports []probeReport) (sum spotcheck.Probes) {
+	for i := range reports {
+		report := &reports[i]
+		sum.Lost = sum.Lost || report.Suspect
+		sum.Pass = sum.Pass || (report.Service == cluster.ServiceVerified && !slices.Equal(report.Nodes, []string{report.node}))
+		for _, check := range report.spotChecks {
+			isServed := check.VIP == report.VIP && !check.UDP && check.Verdict == cluster.ClientsServed
+			sum.Refuted = sum.Refuted || (isServed && hasLostProbes(reports, clientwatch.Port{Number: check.Port}))
+		}
+	}
+	return sum
+}
+
+// hasLostProbes reports whether some node has lost probes of a port, or of its whole VIP, that used to pass.
+func hasLostProbes(reports []probeReport, port clientwatch.Port) bool {
+	for i := range reports {
+		report := &reports[i]
+		concernsPort := len(report.LostPorts) == 0 || (!port.UDP && slices.Contains(report.LostPorts, port.Number))
+		if report.Suspect && !report.SoleObserver && concernsPort {
+			return true
+		}
+	}
+	return false
+}
+
+// appendGaps appends the ports of a VIP at which no peer's service probe connects to this node. The first report is this node's.
+func (s *service) appendGaps(gaps []spotcheck.Gap, vip netip.Prefix, reports []probeReport) []spotcheck.Gap {
+	ports := s.listedPorts()
+	if len(ports) == 0 && hasLostProbes(reports, clientwatch.Port{}) {
+		ports = []clientwatch.Port{{}}
+	}
+	isProbed := func(port clientwatch.Port) bool {
+		connects := func(report probeReport) bool {
+			mayArriveHere := len(report.Nodes) == 0 || slices.Contains(report.Nodes, s.view.Node.Self())
+			return mayArriveHere && report.Accepts(port.Number)
+		}
+		return port.Number != 0 && !port.UDP && !s.evidence.Unprobed() && slices.ContainsFunc(reports[1:], connects)
+	}
+	for _, port := range ports {
+		if isProbed(port) {
+			continue
+		}
+		target := spotcheck.Target{VIP: vip, Port: port}
+		gaps = append(gaps, spotcheck.Gap{
+			Target:     target,
+			OneWay:     port.UDP && !slices.Contains(s.spotChecks.answersDue, port.Number),
+			ProbesLost: hasLostProbes(reports, port),
+			OthersPass: slices.ContainsFunc(ports, isProbed),
+			Watched:    s.watchedVerdict(target),
+		})
+	}
+	return gaps
+}
+
+func (s *service) listedPorts() []clientwatch.Port { return clients.ListedPorts(s.view.Model.Conf) }
+
+// watchedVerdict returns what the failover rules have published about the clients of a port, or "".
+func (s *service) watchedVerdict(target spotcheck.Target) cluster.ClientVerdict {
+	for _, e := range s.clients.published.Evidence {
+		if e.VIP == target.VIP && e.Port == target.Port.Number && e.UDP == target.Port.UDP {
+			return e.Verdict
+		}
+	}
+	return ""
+}
+
+// requestLooks tells the watcher which VIPs to look at. A VIP has one mode at a time. A closer watch of the failover rules
+// therefore replaces the look, and its reports serve the spot checks too. A look in turn replaces their watch of the sockets.
+// restarted means that the rules have just sent requests of their own for all VIPs.
+func (e *Engine) requestLooks(s *service, restarted bool) {
+	old := s.spotChecks.looks
+	rulesMode := s.clients.mode
+	s.spotChecks.looks = nil
+	if rulesMode == clientwatch.Off || rulesMode == clientwatch.Sockets {
+		s.spotChecks.looks = s.spotChecks.Ports()
+	}
+	if len(old)+len(s.spotChecks.looks) == 0 {
+		return
+	}
+	requests := map[netip.Prefix]clientwatch.Request{}
+	for vip := range old {
+		if s.spotChecks.looks[vip] == nil && !restarted {
+			requests[vip] = s.clients.watch.Request()
+		}
+	}
+	for vip, ports := range s.spotChecks.looks {
+		if !restarted && slices.Equal(ports, old[vip]) {
+			continue
+		}
+		if rulesMode == clientwatch.Sockets {
+			ports = s.listedPorts()
+		}
+		requests[vip] = clientwatch.Request{Mode: clientwatch.Look, Ports: ports, AnswersDue: s.spotChecks.answersDue}
+	}
+	addAll(&e.effects.WatchClients, requests)
+}
+
+// endLooks ends all looks of a service at a reload, which may change its VIPs, ports and health checks. The next evaluation
+// asks for those that are still needed. The verdicts stay, so that a reload ends no alarm.
+func (e *Engine) endLooks(s *service) {
+	for vip := range s.spotChecks.looks {
+		addAll(&e.effects.WatchClients, map[netip.Prefix]clientwatch.Request{vip: s.clients.watch.Request()})
+	}
+	s.spotChecks.looks = nil
+}
+
+// observeForSpotChecks gives a report to the spot checks, and returns what the failover rules may see of it. Of a look, that is
+// only the listeners, so that the rules know no more than if there were no spot checks.
+func (e *Engine) observeForSpotChecks(s *service, vip netip.Prefix, report clientwatch.Report) clientwatch.Report {
+	isLook := s.spotChecks.looks[vip] != nil
+	if (isLook || s.clients.mode == clientwatch.Packets) && s.spotChecks.Observe(vip, &report, e.node.Now) {
+		e.markVIP(vip)
+	}
+	if !isLook {
+		return report
+	}
+	ClientWatchTested(report.Blind).apply(e)
+	var listeners clientwatch.Report
+	if s.clients.mode == clientwatch.Sockets {
+		listeners.Ports = make(map[clientwatch.Port]clientwatch.PortReport, len(report.Ports))
+		for port, counts := range report.Ports {
+			listeners.Ports[port] = clientwatch.PortReport{Listener: counts.Listener, QueueFull: counts.QueueFull}
+		}
+	}
+	return listeners
+}

@@ -1,0 +1,155 @@
+// Package spotcheck judges the clients of the ports that no service probe speaks for: a port whose probes have never passed
+// or are lost, a UDP port, and every port of the last running node. Its verdicts are gossiped, and they give the service its
+// state and its alarms. No failover rule reads them, so no client and no SYN flood can move a service by them.
+//
+// # Terms
+//
+//   - A gap is a port of a VIP that this node announces, and at which no other node's service probe connects.
+//   - An attempt is a client's TCP handshake or UDP request.
+//   - A stranger is a sender whose attempts fail while the service works, such as a scanner outside an allow list.
+//
+// # An ordinary run
+//
+// A new service has a port that the host's firewall does not admit.
+//
+//  1. No service probe connects, so the port is a gap. After a second, [Checks.Ports] asks the watcher to look at it.
+//  2. Until a client comes, the port has no verdict, and the service is unverified.
+//  3. The clients' SYNs arrive and get no answer. After some seconds without a success, the port is failing (port.go).
+//  4. An operator opens the port. A handshake completes, so the port is served. The probes connect too, which closes the gap.
+package spotcheck
+
+import (
+	"cmp"
+	"net/netip"
+	"slices"
+	"time"
+
+	"rhid/cluster"
+	"rhid/internal/clientwatch"
+	"rhid/internal/failover/timing"
+)
+
+const (
+	// probeDelay is how long a port must be a gap before it is looked at. After an ordinary move, the probes connect sooner.
+	probeDelay = time.Second
+	// maxPublished limits the entries of one service, and with that the size of its gossip.
+	maxPublished = 64
+)
+
+// Target is a port of a VIP. The zero Port stands for all ports of a service that lists none.
+type Target struct {
+	VIP  netip.Prefix
+	Port clientwatch.Port
+}
+
+// Gap is a port that no service probe speaks for.
+type Gap struct {
+	Target
+
+	// OneWay means that no health check expects an answer from this UDP port.
+	OneWay bool
+	// ProbesLost means that some node has lost probes of the port that used to pass.
+	ProbesLost bool
+	// OthersPass means that the service probes of another port of the VIP connect, so that no filter drops all probes.
+	OthersPass bool
+	// Watched is the failover rules' own verdict on the port's clients. They have one only while probes are lost.
+	Watched cluster.ClientVerdict
+}
+
+// Checks holds the spot checks of one service. The zero value has none.
+type Checks struct {
+	ports     map[Target]*port
+	losses    map[netip.Prefix]*loss
+	published []cluster.SpotCheck
+}
+
+// Update sets the service's gaps, and renews the verdicts. What was seen of any other port is forgotten.
+func (c *Checks) Update(clock *timing.Clock, gaps []Gap) {
+	if len(gaps) == 0 {
+		c.ports = nil
+		c.published = nil
+		return
+	}
+	old := c.ports
+	c.ports = make(map[Target]*port, len(gaps))
+	var all []cluster.SpotCheck
+	for _, gap := range gaps {
+		p := old[gap.Target]
+		if p == nil {
+			p = &port{gapSince: clock.Now, usualPause: firstPause}
+		}
+		p.setGap(gap)
+		p.isLookedAt = clock.Elapsed(p.gapSince, probeDelay)
+		p.renew(clock, c.losses[gap.VIP])
+		c.ports[gap.Target] = p
+		if p.check.Verdict != "" {
+			all = append(all, p.check)
+		}
+	}
+	order := cluster.ClientVerdicts()
+	slices.SortStableFunc(all, func(a, b cluster.SpotCheck) int {
+		return cmp.Compare(slices.Index(order, a.Verdict), slices.Index(order, b.Verdict))
+	})
+	c.published = all[:min(len(all), maxPublished)]
+}
+
+// Observe records a report of the watcher, and says whether Update would now change a verdict or a deadline.
+// Most reports change neither, and must not cost an election.
+func (c *Checks) Observe(vip netip.Prefix, r *clientwatch.Report, now time.Time) (changed bool) {
+	if r.Blind != "" {
+		return false
+	}
+	l := c.losses[vip]
+	if l != nil && len(r.Before) > 0 {
+		l.before = r.Before
+	}
+	for key, counts := range r.Ports {
+		p := c.ports[Target{VIP: vip, Port: key}]
+		if p == nil {
+			continue
+		}
+		isFirst := p.watchedSince.IsZero()
+		p.record(r, &counts, now)
+		if p.gap.ProbesLost && !key.UDP {
+			l.record(r, &counts)
+		}
+		clock := timing.At(now)
+		verdict := p.judge(&clock, l)
+		isDueSooner := timing.Earliest(clock.Deadline(), p.deadline) != p.deadline
+		if isFirst || isDueSooner || verdict != p.check.Verdict {
+			changed = true
+		}
+	}
+	return changed
+}
+
+// Ports returns the ports that the watcher is to look at, in order, for each VIP that has any. A service that lists no
+// port is judged by its route, so it is never looked at; it only shares the watch of the failover rules.
+func (c *Checks) Ports() (ports map[netip.Prefix][]clientwatch.Port) {
+	for target, p := range c.ports {
+		if p.isLookedAt && target.Port.Number != 0 {
+			if ports == nil {
+				ports = map[netip.Prefix][]clientwatch.Port{}
+			}
+			ports[target.VIP] = append(ports[target.VIP], target.Port)
+		}
+	}
+	for _, list := range ports {
+		slices.SortFunc(list, comparePorts)
+	}
+	return ports
+}
+
+func comparePorts(a, b clientwatch.Port) int {
+	switch {
+	case a.UDP == b.UDP:
+		return cmp.Compare(a.Number, b.Number)
+	case a.UDP:
+		return 1
+	default:
+		return -1
+	}
+}
+
+// Published returns the verdicts for the other nodes and the reports, the worst first. The slice is never modified.
+func (c *Checks) Published() []cluster.SpotCheck { return c.published }

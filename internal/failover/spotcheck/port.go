@@ -1,0 +1,282 @@
+package spotcheck
+
+import (
+	"time"
+
+	"rhid/cluster"
+	"rhid/internal/clientwatch"
+	"rhid/internal/failover/timing"
+)
+
+const (
+	// clientPause is how long no client may have been served before the clients count as failing, or as cut off.
+	// It outlasts the pause of a client that comes every 5 s.
+	clientPause = 6 * time.Second
+	// failureLife is how long the verdict failing outlasts the last failure, unless a client is served.
+	failureLife = time.Minute
+	// firstLook is how long a node must have watched a port before the absence of packets means anything.
+	firstLook = time.Second
+
+	// A success is evidence for three times the clients' usual pause, but at least for minSuccessLife and at most for
+	// maxSuccessLife. A busy port that falls silent is therefore unverified soon, and a quiet one stays up between its clients.
+	minSuccessLife = 12 * time.Second
+	maxSuccessLife = 2 * time.Minute
+	// firstPause is the usual pause until the clients have shown theirs.
+	firstPause = 10 * time.Second
+)
+
+// port holds what has been seen of one gap, and the verdict that follows.
+type port struct {
+	gap          Gap
+	gapSince     time.Time
+	isLookedAt   bool
+	watchedSince time.Time // The first report came then.
+
+	// These are the successes.
+	completed  series    // the latest steady series of completed attempts
+	unmixed    series    // the part of completed since the last failure
+	workedAt   time.Time // An established connection last carried data then.
+	pacedAt    time.Time // usualPause was last renewed then.
+	usualPause time.Duration
+
+	// These are the failures.
+	dropped    failures // The host has refused or ignored these attempts.
+	unfinished failures // The host has answered these SYNs, and no acknowledgement has followed.
+	stalls     series   // reports in which connections got no answer, and none worked
+	symptom    cluster.ClientSymptom
+
+	// These describe the port at its latest reports.
+	arrivedAt      time.Time // Any packet, of a client or a probe, last arrived then.
+	fullAt         time.Time // The accept queue was last full then.
+	hasConnections bool
+	lacksListener  bool
+
+	check    cluster.SpotCheck // the verdict, as it is published
+	isProven bool              // The verdict is an outage that this port's own counts have shown.
+	deadline time.Time         // when the verdict may change without a report
+}
+
+// setGap renews what the probes say. When they are newly lost, the earlier successes no longer show that the port works.
+func (p *port) setGap(gap Gap) {
+	if gap.ProbesLost && !p.gap.ProbesLost {
+		p.completed = series{}
+		p.workedAt = time.Time{}
+	}
+	p.gap = gap
+}
+
+// record adds a report, whose counts for this port are given.
+func (p *port) record(r *clientwatch.Report, counts *clientwatch.PortReport, now time.Time) {
+	if p.watchedSince.IsZero() {
+		p.watchedSince = now
+	}
+	failed := counts.Failed + counts.Refused
+	if r.Senders[p.gap.Port] != 0 || counts.Sampled || failed+counts.Completed+counts.Working > 0 {
+		p.arrivedAt = now
+	}
+	if counts.QueueFull {
+		p.fullAt = now
+	}
+	p.lacksListener = counts.Listener == clientwatch.NoListener
+	switch {
+	case counts.Working > 0:
+		p.hasConnections = true
+	case failed > 0:
+		p.hasConnections = counts.Connected
+	}
+	p.recordFailures(counts, now)
+	p.recordSuccesses(counts, now)
+}
+
+func (p *port) recordFailures(counts *clientwatch.PortReport, now time.Time) {
+	stalled := counts.Working == 0 && (counts.Unacknowledged > 0 || counts.Stalled > 1) // One terminal may have a fault of its own.
+	if stalled {
+		p.stalls.add(1, now, failurePause)
+	}
+	if counts.Failed+counts.Refused > 0 {
+		p.unmixed = series{}
+	} else if counts.Stalled == 0 {
+		return
+	}
+	if counts.Ignored || p.gap.Port.UDP {
+		p.dropped.add(counts.Failed+counts.Refused, counts.Repeated, now)
+	} else {
+		p.dropped.add(counts.Refused, 0, now)
+		p.unfinished.add(counts.Failed, counts.Repeated, now)
+	}
+	p.symptom = p.symptomOf(counts)
+}
+
+// symptomOf says how the clients of a report fail.
+func (p *port) symptomOf(counts *clientwatch.PortReport) cluster.ClientSymptom {
+	switch {
+	case p.lacksListener:
+		return cluster.SymptomNoListener
+	case counts.Misaddressed > 0:
+		return cluster.SymptomWrongSource
+	case p.gap.Port.UDP:
+		return cluster.SymptomUnanswered
+	case p.dropped.run.count > 0 || counts.Unacknowledged > 0:
+		return cluster.SymptomDropped
+	default:
+		return cluster.SymptomNoReturn
+	}
+}
+
+func (p *port) recordSuccesses(counts *clientwatch.PortReport, now time.Time) {
+	if counts.Completed+counts.Working == 0 {
+		return
+	}
+	if pause := now.Sub(p.pacedAt); p.pacedAt.IsZero() {
+		p.pacedAt = now
+	} else if pause >= time.Second {
+		p.usualPause = max(min(pause, maxSuccessLife), p.usualPause*4/5)
+		p.pacedAt = now
+	}
+	p.stalls = series{}
+	if counts.Working > 0 {
+		p.workedAt = now
+		p.isProven = p.isProven && p.failsBesideConnections(now)
+	}
+	if counts.Completed > 0 {
+		p.completed.add(counts.Completed, now, streamPause)
+		p.unmixed.add(counts.Completed, now, streamPause)
+		p.dropped.end(now, &p.unmixed)
+		p.unfinished.end(now, &p.unmixed)
+		p.isProven = false
+	}
+}
+
+// renew judges the port, and publishes new counts if its verdict has changed.
+func (p *port) renew(clock *timing.Clock, l *loss) {
+	own := timing.At(clock.Now)
+	verdict := p.judge(&own, l)
+	p.isProven = p.hasFailed(&own, l)
+	p.deadline = own.Deadline()
+	clock.WakeAt(p.deadline)
+
+	check := cluster.SpotCheck{ClientEvidence: p.check.ClientEvidence, OneWay: p.gap.OneWay}
+	if verdict != p.check.Verdict {
+		check.ClientEvidence = cluster.ClientEvidence{VIP: p.gap.VIP, Port: p.gap.Port.Number, UDP: p.gap.Port.UDP, Verdict: verdict}
+		p.count(&check, l, clock.Now)
+	}
+	if verdict == cluster.ClientsFailing {
+		check.Symptom = p.symptom
+	}
+	p.check = check
+}
+
+// count fills in how many attempts have failed, and since when.
+func (p *port) count(check *cluster.SpotCheck, l *loss, now time.Time) {
+	since := now
+	switch {
+	case check.IsOutage():
+		check.Attempts = p.dropped.attempts + p.unfinished.attempts
+		for _, first := range []time.Time{p.dropped.run.first, p.unfinished.run.first, p.stalls.first} {
+			since = timing.Earliest(since, first)
+		}
+	case check.IsFailure() && l != nil:
+		since = timing.Latest(l.since, p.arrivedAt)
+	}
+	check.Seconds = now.Sub(since).Round(clientwatch.Interval).Seconds()
+}
+
+// judge returns the verdict on the port's clients, or "" if they have shown nothing recently. It changes nothing but the clock's deadline.
+func (p *port) judge(clock *timing.Clock, l *loss) cluster.ClientVerdict {
+	failing := p.hasFailed(clock, l)
+	switch {
+	case p.gap.Watched == cluster.ClientsFailing, p.gap.Watched == cluster.ClientsOverloaded:
+		return p.gap.Watched
+	case failing && p.wasFull():
+		return cluster.ClientsOverloaded
+	case failing:
+		return cluster.ClientsFailing
+	}
+	if verdict := p.success(clock); verdict != "" {
+		return verdict
+	}
+	if p.isCutOff(clock, l) {
+		return cluster.ClientsCutOff
+	}
+	return ""
+}
+
+// hasFailed reports that clients come and none is served. The finding stands until one is, or until they stop coming.
+//
+// Failed attempts may be a stranger's. So they do not count beside established connections, or behind a filter against probes,
+// unless a steady stream of successes has turned into one of failures. If the host answers the SYNs, they may also be a flood,
+// and a client must have retransmitted. A service that lists no port is never found failing: any port may be closed on purpose.
+func (p *port) hasFailed(clock *timing.Clock, l *loss) bool {
+	if p.gap.Port.Number == 0 {
+		return false
+	}
+	if p.isProven {
+		lastFailure := timing.Latest(p.stalls.last, timing.Latest(p.dropped.run.last, p.unfinished.run.last))
+		return clock.Within(lastFailure, failureLife)
+	}
+	now := clock.Now
+	connectionsFail := p.stalls.span() >= minFailureSpan && now.Sub(p.stalls.last) <= failurePause
+	attemptsFail := p.dropped.isLasting(now) || (p.unfinished.isLasting(now) && p.unfinished.repeated)
+	isFiltered := p.gap.ProbesLost && !p.gap.Port.UDP && (l.isRefuted() || p.gap.Watched == cluster.ClientsUnknown)
+	mayBeStrangers := p.hasConnections || isFiltered
+	suspect := connectionsFail || (attemptsFail && !mayBeStrangers) || p.failsBesideConnections(now)
+	return suspect && clock.Elapsed(timing.Latest(p.watchedSince, p.completed.last), clientPause)
+}
+
+// failsBesideConnections reports that new clients fail in a way that working connections do not contradict.
+func (p *port) failsBesideConnections(now time.Time) bool {
+	for _, f := range []*failures{&p.dropped, &p.unfinished} {
+		followsStream := p.completed.isStream() && f.fresh.count >= minStream && f.fresh.first.Sub(p.completed.last) <= streamPause
+		if p.gap.Watched != "" { // The failover rules follow the streams themselves, and more closely.
+			followsStream = false
+		}
+		if f.isLasting(now) && (followsStream || p.lacksListener || p.wasFull()) {
+			return true
+		}
+	}
+	return false
+}
+
+// wasFull reports whether the accept queue has been full while the attempts failed.
+func (p *port) wasFull() bool {
+	lastFailure := timing.Latest(p.dropped.run.last, p.unfinished.run.last)
+	return !p.fullAt.IsZero() && lastFailure.Sub(p.fullAt) < clientPause
+}
+
+// success returns the verdict served if a client was served recently, and "" if none was.
+//
+// Older connections do not show that a new client can connect. If they are all that has worked, and lost probes or
+// dropped attempts put that in doubt, the verdict is unknown.
+func (p *port) success(clock *timing.Clock) cluster.ClientVerdict {
+	last := timing.Latest(p.completed.last, p.workedAt)
+	if !clock.Within(last, min(max(3*p.usualPause, minSuccessLife), maxSuccessLife)) {
+		return ""
+	}
+	isDropped := p.gap.Port.Number != 0 && p.dropped.isLasting(clock.Now)
+	switch {
+	case p.gap.Port.Number == 0:
+		return cluster.ClientsServed
+	case isDropped && clock.Elapsed(last, minSuccessLife):
+		return ""
+	case p.completed.count == 0 && (p.gap.ProbesLost || isDropped):
+		return cluster.ClientsUnknown
+	default:
+		return cluster.ClientsServed
+	}
+}
+
+// isCutOff reports that the probes of a TCP port used to pass and no longer arrive, and that no client arrives either.
+//
+// If the probes arrive, the host's firewall drops them, and any client would be seen. If clients have worked in spite of the loss,
+// it is a filter against probes, and only the failover rules can tell that a busy port has fallen silent.
+func (p *port) isCutOff(clock *timing.Clock, l *loss) bool {
+	if !p.gap.ProbesLost || p.gap.Port.UDP || p.gap.Port.Number == 0 || !clock.Elapsed(p.watchedSince, firstLook) {
+		return false
+	}
+	silence := clientPause
+	if (p.hasConnections || l.hadConnections(p.gap.Port)) && !p.gap.OthersPass { // Idle terminals may be behind a new filter.
+		silence = timing.ClientSilence
+	}
+	isSuspect := p.gap.Watched == cluster.ClientsCutOff || l.mayConcernClients(clock, silence)
+	return isSuspect && !clock.Within(p.arrivedAt, silence)
+}

@@ -1,0 +1,97 @@
+package spotcheck
+
+import "time"
+
+const (
+	// minFailures and minFailureSpan make a series of failures lasting. A lone scanner's SYN and its retransmission are not.
+	minFailures    = 3
+	minFailureSpan = 4 * time.Second
+	// failurePause is the longest pause within a series of failures. It outlasts the first four retransmissions of a SYN.
+	failurePause = 12 * time.Second
+
+	// maxWeight is for how many failures one report counts at most, so that a scanner's burst does not look like many clients.
+	maxWeight = 4
+
+	// streamPause is the longest pause within a steady stream of attempts, and minStream is the least number of them.
+	streamPause = 7 * time.Second
+	minStream   = 3
+	// streamSpan is how long a stream must have lasted, so that one client's burst is none.
+	streamSpan = 3 * time.Second
+
+	// strangerSpan is how long failures must go on between successes to be put down to strangers. The last failures
+	// of an outage end sooner. strangerPause is how long that finding lasts without a new success.
+	strangerSpan  = 3 * time.Second
+	strangerPause = 5 * time.Minute
+)
+
+// series counts events that follow each other without a long pause.
+type series struct {
+	first, last time.Time
+	count       int
+}
+
+// add records events. After a longer pause than the given one, they begin a new series.
+func (s *series) add(count int, now time.Time, pause time.Duration) {
+	if count <= 0 {
+		return
+	}
+	if s.count == 0 || now.Sub(s.last) > pause {
+		*s = series{first: now}
+	}
+	s.last = now
+	s.count += count
+}
+
+func (s *series) span() time.Duration { return s.last.Sub(s.first) }
+
+// isStream reports that the events are many enough, and spread widely enough, to be a steady stream.
+func (s *series) isStream() bool { return s.count >= minStream && s.span() >= streamSpan }
+
+// rate returns the events in a second.
+func (s *series) rate() float64 { return float64(s.count) / max(s.span(), time.Second).Seconds() }
+
+// failures follows the attempts that fail in one way.
+type failures struct {
+	run      series // These have failed since the last success. No report counts for more than maxWeight.
+	attempts int    // This is the full count of run.
+	fresh    series // This is the latest steady part of run, without the retransmissions.
+	repeated bool   // Some client of run has retransmitted, which a flood and a scanner do not.
+
+	// between has the failures of earlier runs, each of which a success has ended. If they go on, they are the strangers'.
+	between series
+}
+
+// add records the failures of one report, of which some may be retransmissions.
+func (f *failures) add(count, repeated int, now time.Time) {
+	if count == 0 {
+		return
+	}
+	if now.Sub(f.run.last) > failurePause {
+		f.repeated = false
+		f.attempts = 0
+	}
+	f.attempts += count
+	f.run.add(min(count, maxWeight), now, failurePause)
+	f.fresh.add(count-repeated, now, streamPause)
+	f.repeated = f.repeated || repeated > 0
+}
+
+// end ends the run, because a client has been served. stream has the successes since the last failure of any kind.
+func (f *failures) end(now time.Time, stream *series) {
+	if f.run.count > 0 {
+		f.between.add(f.run.count, now, strangerPause)
+	}
+	if stream.isStream() {
+		f.between = series{}
+	}
+	*f = failures{between: f.between}
+}
+
+// isLasting reports that attempts have been failing for some seconds, and more of them than strangers explain.
+func (f *failures) isLasting(now time.Time) bool {
+	if f.run.count < minFailures || f.run.span() < minFailureSpan || now.Sub(f.run.last) > failurePause {
+		return false
+	}
+	hasStrangers := f.between.span() >= strangerSpan && now.Sub(f.between.last) <= strangerPause
+	return !hasStrangers || f.run.rate() > 2*f.between.rate()
+}
