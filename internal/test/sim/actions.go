@@ -24,7 +24,7 @@ func (s *Script) runActions(input string) error {
 		}
 		a.args = fields
 		verb := a.next()
-		if verb != "wait" {
+		if verb != "wait" && verb != "report" {
 			w.Locked(func() { w.Tracef("== %s", strings.TrimSpace(line)) })
 		}
 		s.act(verb, a)
@@ -110,6 +110,10 @@ func (s *Script) act(verb string, a *action) {
 	switch w := s.World; verb {
 	case "wait":
 		w.Advance(a.duration())
+	case "report":
+		if s.recorder != nil {
+			s.recorder.recordReports()
+		}
 	case "drain", "freeze", "failback", "forget-paths":
 		a.check(w.Override(Override{Kind: verb, Subject: a.next(), Clear: !a.on}))
 	case "switch":

@@ -20,6 +20,7 @@ const (
 	HostDropsSecondVIP // as with a rule for one address family
 	HostDropsSecondPort
 	RouterDropsSecondPort
+	WrongSource // the UDP server of the second port answers from the host's own address
 	RouterDropsServiceProbes
 	HostDropsServiceProbes // it admits only the branches' subnets to the ports
 	RouterDropsProbesOfHost
@@ -31,6 +32,7 @@ func blackHoleNames() map[string]BlackHole {
 		"listener": NoListener, "second-listener": NoSecondListener, "full": QueueFull, "second-vip": HostDropsSecondVIP,
 		"router-port": RouterDropsSecondPort, "router-probes": RouterDropsServiceProbes,
 		"probes-to": HostDropsServiceProbes, "probes-from": RouterDropsProbesOfHost, "second-port": HostDropsSecondPort,
+		"wrong-source": WrongSource,
 	}
 }
 
@@ -62,7 +64,7 @@ func (b BlackHole) admit(port uint16, established bool) bool {
 	switch {
 	case b.has(RouterDropsVIPs | HostDropsVIPs), !b.arrives(port):
 		return false
-	case port == secondPort && b.has(HostDropsSecondPort):
+	case port == secondPort && b.has(HostDropsSecondPort|WrongSource):
 		return false
 	case port == 0:
 		return true

@@ -86,6 +86,8 @@ type client struct {
 	availability clientAvailability
 	stability    clientStability
 	wait         clientWait
+	noticeable   time.Duration // for how long a node could have known of this outage
+	uptime       time.Duration // for how long it has been served without a break
 	unalarmed    time.Duration // for how long a node could have raised an alarm for this outage, and none has
 
 	// The counters run until a test resets them.
@@ -205,9 +207,11 @@ func (c *client) sample(arrival *Host) {
 	c.server = server
 	if server != nil {
 		c.outage = 0
+		c.uptime += sampleInterval
 		c.failing = false
 		return
 	}
+	c.uptime = 0
 	if c.outage == 0 {
 		c.outages++
 	}

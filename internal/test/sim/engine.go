@@ -190,6 +190,17 @@ func (e *engines) Status(h *Host, service string) Status {
 	return status
 }
 
+func (e *engines) Assess(h *Host, service string) report.Assessment {
+	n := e.nodes[h]
+	snapshot := &report.Snapshot{Now: e.w.now, View: &n.view}
+	snapshot.SetEngine(n.engine.Status(nil))
+	i := slices.IndexFunc(snapshot.Services, func(s report.Service) bool { return s.Model.Name == service })
+	if i < 0 {
+		return report.Assessment{}
+	}
+	return snapshot.Assess(&snapshot.Services[i])
+}
+
 func (e *engines) Alarms(h *Host) []control.Alarm {
 	n := e.nodes[h]
 	snapshot := &report.Snapshot{Now: e.w.now, View: &n.view}
@@ -396,7 +407,7 @@ func (n *node) watchClients(changes map[netip.Prefix]clientwatch.Request) {
 	for _, vip := range n.w.VIPs {
 		if request, changed := changes[vip.Prefix]; changed {
 			n.vips[vip].watch = request
-			vip.startCapture(n.Host, request.Mode == clientwatch.Packets)
+			vip.startCapture(n.Host, countsClients(request.Mode))
 			n.scheduleReport(vip, clientwatch.Interval)
 		}
 	}
@@ -410,12 +421,15 @@ func (n *node) scheduleReport(vip *VIP, delay time.Duration) {
 	}
 	n.w.rearm(&v.nextReport, at, func() {
 		next := clientwatch.Interval
-		if v.watch.Mode == clientwatch.Sockets {
-			next = time.Second
+		if v.watch.Mode == clientwatch.Sockets || v.watch.Mode == clientwatch.Look {
+			next = clientwatch.LookInterval
 		}
 		n.scheduleReport(vip, next)
-		if n.running() {
-			n.deliver(failover.ClientsObserved{vip.Prefix: vip.report(n.Host, v.watch)})
+		if !n.running() {
+			return
+		}
+		if r, isDue := vip.nextReport(n.Host, v.watch); isDue {
+			n.deliver(failover.ClientsObserved{vip.Prefix: r})
 		}
 	})
 }

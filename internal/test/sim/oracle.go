@@ -26,6 +26,8 @@ const (
 	MissingAlarm  Failure = "missing-alarm"
 	FalseVerified Failure = "false-verified"
 	FalseAlarm    Failure = "false-alarm"
+	FalseUp       Failure = "false-up"
+	FalseDown     Failure = "false-down"
 )
 
 // Exception is why a failure breaks no guarantee. The oracle still records it, so that it can be counted.
@@ -69,6 +71,7 @@ func (w *World) judge() {
 		vip.judgeDrains()
 		vip.judgeOrder()
 		vip.judgeReports()
+		vip.judgeState()
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"rhid/announce"
 	"rhid/internal/api/control"
+	"rhid/internal/api/report"
 )
 
 // wrongDriver runs the real engines, and changes what goes in or comes out.
@@ -82,6 +83,17 @@ func (d alwaysVerified) Status(h *Host, service string) Status {
 	return status
 }
 
+// alwaysDelivers reports one delivery, whatever the clients experience.
+type alwaysDelivers struct {
+	wrongDriver
+
+	delivery control.Delivery
+}
+
+func (d alwaysDelivers) Assess(*Host, string) report.Assessment {
+	return report.Assessment{Delivery: d.delivery}
+}
+
 type checksLate struct {
 	wrongDriver
 
@@ -103,6 +115,8 @@ func TestOracleRejectsWrongEngines(t *testing.T) {
 		{"wrong service", "service-fails@all", func(d wrongDriver) Driver { return namesAnotherService{d} }, []Failure{MissingAlarm}},
 		{"false alarm", "crash@b2", func(d wrongDriver) Driver { return takesADeadNodeForAnOutage{d} }, []Failure{FalseAlarm}},
 		{"verified", "service-fails@all", func(d wrongDriver) Driver { return alwaysVerified{d} }, []Failure{FalseVerified}},
+		{"up", "ports-dropped@all", func(d wrongDriver) Driver { return alwaysDelivers{d, control.DeliveryServed} }, []Failure{FalseUp}},
+		{"down", "service-fails@a1", func(d wrongDriver) Driver { return alwaysDelivers{d, control.DeliveryFailed} }, []Failure{FalseDown}},
 		{
 			"late", "service-fails@a1", func(d wrongDriver) Driver { return checksLate{d, 3200 * time.Millisecond} },
 			[]Failure{FalseVerified, LateRecovery},
@@ -110,7 +124,7 @@ func TestOracleRejectsWrongEngines(t *testing.T) {
 		{"in time", "service-fails@a1", func(d wrongDriver) Driver { return checksLate{d, 2800 * time.Millisecond} }, nil},
 		{
 			"never", "service-fails@a1", func(d wrongDriver) Driver { return checksLate{d, time.Hour} },
-			[]Failure{FalseVerified, LastingOutage, MissingAlarm},
+			[]Failure{FalseUp, FalseVerified, LastingOutage, MissingAlarm},
 		},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

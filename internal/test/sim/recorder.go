@@ -6,6 +6,9 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"rhid/internal/api/control"
+	"rhid/internal/sys/prose"
 )
 
 // stateHeading separates the timeline of a directive from the state at its end.
@@ -67,6 +70,33 @@ func (r *recorder) sample() {
 		if r.facts[f.subject] != f.value {
 			r.facts[f.subject] = f.value
 			r.add("~", "  "+f.subject+": "+f.value) // after the route changes of its tick
+		}
+	}
+}
+
+// recordReports adds what the running nodes say about each service: its state, and the alarms that lead.
+func (r *recorder) recordReports() {
+	var lines []string
+	add := func(format string, args ...any) {
+		if line := fmt.Sprintf(format, args...); !slices.Contains(lines, line) {
+			lines = append(lines, line)
+			r.add("~~", line)
+		}
+	}
+	for _, h := range r.w.Hosts {
+		if r.w.stateOf(h) != "" {
+			continue
+		}
+		for _, service := range r.services {
+			a := r.w.driver.Assess(h, service)
+			add("%s is %s", service, prose.Join(": ", string(a.State), a.Summary))
+		}
+		alarms := r.w.driver.Alarms(h)
+		control.LinkAlarms(alarms, h.Name)
+		for _, a := range alarms {
+			if a.Severity == control.Critical && a.Follows == "" {
+				add("  %s: %s", prose.Join(" ", a.Code, a.What, string(a.Cause)), a.Detail)
+			}
 		}
 	}
 }

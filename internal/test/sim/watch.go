@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -27,6 +28,7 @@ type capture struct {
 	heard    []*client // the terminals that have sent on an older connection
 	counted  int       // how many of heard the watcher has reported
 	attempts []attempt
+	previous map[clientwatch.Port]clientwatch.PortReport // of the last report of a look
 }
 
 // attempt is a SYN or a UDP request, whose outcome the watcher knows at some time.
@@ -79,6 +81,26 @@ func (c *client) captureSend(now time.Time) {
 	seen.attempts = append(seen.attempts, a)
 }
 
+func countsClients(mode clientwatch.Mode) bool {
+	return mode == clientwatch.Packets || mode == clientwatch.Look
+}
+
+// nextReport is report, and says whether the watcher would send it. A look reports less, and only while something happens.
+func (v *VIP) nextReport(h *Host, request clientwatch.Request) (r clientwatch.Report, isDue bool) {
+	r = v.report(h, request)
+	if request.Mode != clientwatch.Look {
+		return r, true
+	}
+	seen := &v.captures[h.index]
+	isDue = !maps.Equal(r.Ports, seen.previous)
+	for key, port := range r.Ports {
+		isQuiet := port == clientwatch.PortReport{Listener: port.Listener, QueueFull: port.QueueFull}
+		isDue = isDue || !isQuiet || r.Senders[key] != 0
+	}
+	seen.previous = r.Ports
+	return clientwatch.Report{Ports: r.Ports, Senders: r.Senders}, isDue
+}
+
 // report returns what the watcher on a host would, since the last call.
 func (v *VIP) report(h *Host, request clientwatch.Request) clientwatch.Report {
 	now := v.w.Now()
@@ -98,7 +120,7 @@ func (v *VIP) report(h *Host, request clientwatch.Request) clientwatch.Report {
 		if !h.BlackHoles.listens(number) {
 			port.Listener = clientwatch.NoListener
 		}
-		if request.Mode == clientwatch.Packets {
+		if countsClients(request.Mode) {
 			v.countClients(h, number, &port)
 		}
 		r.Ports[key] = port
@@ -148,6 +170,9 @@ func (v *VIP) countClients(h *Host, number uint16, port *clientwatch.PortReport)
 			if v.w.SecondPortUDP { // A datagram to an unlisted port never fails.
 				port.Failed++
 			}
+			if h.BlackHoles.has(WrongSource) {
+				port.Misaddressed++
+			}
 		default:
 			port.Failed++
 			port.Ignored = port.Ignored || !a.answered
@@ -172,6 +197,8 @@ func (v *VIP) countClients(h *Host, number uint16, port *clientwatch.PortReport)
 	if v.w.SYNFlood && v.captures[h.index].packets {
 		port.Failed += floodRate
 	}
+	isConnected := func(c *client) bool { return c.port == number && c.connection == h }
+	port.Connected = port.Failed+port.Refused > 0 && !v.w.isUDP(number) && slices.ContainsFunc(v.clients, isConnected)
 }
 
 // floodRate is how many spoofed SYNs a flood brings to each port in a report.

@@ -12,6 +12,7 @@ import (
 	"rhid/announce"
 	"rhid/cluster"
 	"rhid/internal/api/control"
+	"rhid/internal/api/report"
 	"rhid/internal/config"
 	"rhid/internal/pathprobe"
 	"rhid/services"
@@ -27,6 +28,7 @@ type Driver interface {
 	Override(o Override) error
 	ChecksChanged(h *Host)
 	Status(h *Host, service string) Status
+	Assess(h *Host, service string) report.Assessment
 	Alarms(h *Host) []control.Alarm
 
 	// The world calls these with its lock, so they must not wait for a daemon.

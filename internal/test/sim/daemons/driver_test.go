@@ -19,6 +19,7 @@ import (
 	"rhid/checks"
 	"rhid/cluster/memnet"
 	"rhid/internal/api/control"
+	"rhid/internal/api/report"
 	"rhid/internal/daemon"
 	"rhid/internal/pathprobe"
 	"rhid/internal/sys/beat"
@@ -207,6 +208,13 @@ func (d *driver) Status(h *sim.Host, service string) sim.Status {
 		}
 	}
 	return sim.Status{}
+}
+
+func (d *driver) Assess(h *sim.Host, service string) report.Assessment {
+	snapshot, err := d.nodes[h.Name].daemon.Snapshot(d.t.Context())
+	d.must(err)
+	i := slices.IndexFunc(snapshot.Services, func(s report.Service) bool { return s.Model.Name == service })
+	return snapshot.Assess(&snapshot.Services[i])
 }
 
 func (d *driver) Alarms(h *sim.Host) []control.Alarm {
