@@ -32,6 +32,7 @@ type peerKeys struct {
 	configured string // "" means trust on first use
 	checked    string // last verified metadata
 	untrusted  string // the rejected key that the peer presents
+	refused    bool   // its metadata had another key or none, since it was last accepted
 	replaced   string // the key that was trusted before the present one
 }
 
@@ -90,6 +91,7 @@ func (r *Registry) VerifyMetadata(name string, b []byte, current string, alive b
 		return false, nil
 	case m.Key == "":
 		p.untrusted = ""
+		p.refused = true
 		return false, fmt.Errorf("%s presents no key, but %s is trusted (an older version? rhid keys trust %s)", name, KeyID([]byte(known)), name)
 	case !r.Verify(m.Key, DomainMeta, []byte(m.signature), []byte(name), b[:m.signed]):
 		return false, fmt.Errorf("invalid signature on the metadata of %s", name)
@@ -99,13 +101,17 @@ func (r *Registry) VerifyMetadata(name string, b []byte, current string, alive b
 		return true, ErrReplacedKey
 	case known != m.Key:
 		p.untrusted = m.Key
+		p.refused = true
 		return true, fmt.Errorf("%s presents key %s, but %s is trusted; if the host was reinstalled: rhid keys trust %s, on every other host",
 			name, KeyID([]byte(m.Key)), KeyID([]byte(known)), name)
 	}
 	if p.untrusted != "" && m.Key != current { // a new key has been trusted
 		p.replaced = current
+	}
+	if p.refused { // the new key has been trusted, or the node has its old key again
 		r.events.Clear(events.Identity, name)
 	}
+	p.refused = false
 	p.checked = string(b)
 	p.untrusted = ""
 	return false, nil

@@ -171,7 +171,9 @@ func (t *Table) MarkAlive(p *Peer, m identity.Meta, now time.Time) (returned boo
 	p.Meta = m
 	p.suspectedAt = time.Time{}
 	p.challenged = time.Time{}
-	if !p.Compatible() {
+	if p.Compatible() {
+		t.events.Clear(events.Protocol, p.Node.Name)
+	} else {
 		t.events.Raise(events.Protocol, p.Node.Name, p.Address().String(), fmt.Sprintf(
 			"it speaks protocol versions %d to %d, this node %d to %d", m.Low, m.High, t.ProtocolMin, t.ProtocolMax))
 	}

@@ -143,12 +143,13 @@ func (p *Peer) NeedsTCP(now time.Time) bool {
 	return p.MissedPings(3, now) || (p.Alive && p.hellos > 2)
 }
 
-// MissingFor is how long an advertised record of the peer has failed to arrive.
+// MissingFor is how long an advertised record of the peer has failed to arrive. The time before the peer joined does
+// not count, because the records of a peer that is down or not trusted are not fetched.
 func (p *Peer) MissingFor(now time.Time) time.Duration {
 	if !p.lacksRecord() {
 		return 0
 	}
-	return now.Sub(p.missing.at)
+	return min(now.Sub(p.missing.at), now.Sub(p.Since))
 }
 
 func (p *Peer) lacksRecord() bool {

@@ -18,6 +18,9 @@ import (
 // fetchDelay is how long to wait for an advertised record before requesting it.
 const fetchDelay = 50 * time.Millisecond
 
+// clockStep is the change of a peer's apparent clock skew at which the skew is measured again.
+const clockStep = 2 * time.Second
+
 // Receive handles a message, and reports whether it was of a kind that belongs to replication.
 func (x *Replicator) Receive(p *Peer, m *message.Message, now time.Time) bool {
 	switch m.Kind {
@@ -70,6 +73,8 @@ func (x *Replicator) handleWant(p *Peer, m *message.Message) {
 func (x *Replicator) Refuse(node string, err error) {
 	text := wire.Truncate(err.Error(), wire.MaxErrorText)
 	switch {
+	case errors.Is(err, identity.ErrNotSigned) && (node == x.self || x.IDs.PresentsUntrustedKey(node)):
+		x.Events.Raise(events.Identity, node, "", "a reinstalled host, or possible impersonation: "+text)
 	case errors.Is(err, identity.ErrNotSigned):
 		x.Events.Raise(events.Identity, node, "", "possible impersonation: "+text)
 	case errors.Is(err, message.ErrVersion):
@@ -93,6 +98,9 @@ func (x *Replicator) handleRecords(p *Peer, m *message.Message, now time.Time) {
 		var err error
 		key := x.IDs.KeyOf(r.Ver.Origin)
 		x.Unlocked(func() { value, err = x.readRecord(&r, key) })
+		if origin := x.Peers[r.Ver.Origin]; err != nil && origin != nil && origin.missing.stamp.Key == r.Key {
+			origin.missing = missingRecord{} // the record is refused, but the path has delivered it
+		}
 		switch delta, isDelta := value.(Delta); {
 		case errors.Is(err, identity.ErrNotSigned):
 			x.Refuse(r.Ver.Origin, fmt.Errorf("record %q, passed on by %s: %w", r.Key.Name, m.From, err))
@@ -176,10 +184,7 @@ func (x *Replicator) isNewer(r record.Record, from string, now time.Time) bool {
 // handleDigest compares a peer's digest with the local store. A message of the kind Same means that the peer matches the
 // store as it was when the hello was sent.
 func (x *Replicator) handleDigest(p *Peer, m *message.Message, now time.Time) {
-	if m.Nonce != 0 {
-		// Only a reply is recent enough to measure clock skew.
-		p.Skew = m.Clock.Sub(x.Wall()) + m.Waited
-	}
+	x.updateSkew(p, m, now)
 	has := make(map[record.Key]record.Version, len(m.Stamps))
 	for _, s := range m.Stamps {
 		has[s.Key] = s.Ver
@@ -195,6 +200,18 @@ func (x *Replicator) handleDigest(p *Peer, m *message.Message, now time.Time) {
 	x.trackMissing(list, m.From, now)
 	if !same {
 		x.queueMissing(p, has, now)
+	}
+}
+
+// updateSkew measures the peer's clock. Only a reply is recent enough for that, so a periodic digest that suggests that
+// a clock has been set makes this node ask for one.
+func (x *Replicator) updateSkew(p *Peer, m *message.Message, now time.Time) {
+	skew := m.Clock.Sub(x.Wall()) + m.Waited
+	switch {
+	case m.Nonce != 0:
+		p.Skew = skew
+	case p.Alive && p.Synced && (skew-p.Skew).Abs() > clockStep:
+		x.RequestReply(p.Node.Name, now, helloBackoff)
 	}
 }
 

@@ -69,7 +69,8 @@ func (s *Sync) updateRejections(now time.Time) {
 	for _, p := range s.Peers {
 		if reason := s.rejectionBy(p, now); reason != p.Rejection {
 			p.Rejection = reason
-			// The pings and hellos that the peer has ignored do not indicate UDP loss.
+			// The pings, hellos and requests that the peer has ignored indicate neither UDP loss nor an MTU fault.
+			p.missing = missingRecord{}
 			p.Pong = now
 			p.hellos = 0
 			s.Events.NotifyChange()
