@@ -8,6 +8,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"rhid/internal/api/control"
 	"rhid/internal/audit/journal"
 )
 
@@ -51,6 +52,24 @@ func TestAvailabilityPeriod(t *testing.T) {
 		}
 		if diff := cmp.Diff(want, got); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", month, diff)
+		}
+	}
+}
+
+func TestAvailabilityTrustsSilenceOnlyWhileTheJournalIsWritten(t *testing.T) {
+	now := time.Now()
+	for name, tt := range map[string]struct {
+		alarm control.Alarm
+		want  time.Time
+	}{
+		"another alarm":    {control.Alarm{Code: control.AlarmNotify}, now},
+		"this node's disk": {control.Alarm{Code: control.AlarmJournal}, time.Time{}},
+		"a peer's disk":    {control.Alarm{Code: control.AlarmJournal, Node: "b"}, now},
+	} {
+		status := control.Status{Services: []control.Service{{Name: "pos"}}, Alarms: []control.Alarm{tt.alarm}}
+		want := journalWriter{recordsUntil: tt.want, services: []string{"pos"}}
+		if diff := cmp.Diff(want, journalWriterOf(&status, now), cmp.AllowUnexported(want)); diff != "" {
+			t.Errorf("%s (-want +got):\n%s", name, diff)
 		}
 	}
 }

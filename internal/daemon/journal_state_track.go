@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"cmp"
 	"time"
 
 	"rhid/internal/api/control"
@@ -60,14 +61,18 @@ func (s *stateSample) event(now time.Time) control.Event {
 // stateTrack decides which samples of one service go into the journal. Only a change for the clients does: the loss of a
 // standby is left to its alarm.
 type stateTrack struct {
-	recorded stateSample // its found is "" before the first record
-	latest   string      // the topic of the latest samples
-	since    time.Time   // the first of those samples
-	paidAt   time.Time   // when the changes so far will no longer count against changeBurst
+	recorded    stateSample // its found is "" before the first record
+	latest      string      // the topic of the latest samples
+	since       time.Time   // the first of those samples
+	firstSample time.Time
+	wasServed   bool      // some sample has found the service served
+	paidAt      time.Time // when the changes so far will no longer count against changeBurst
 }
 
 // observe takes a sample, and reports whether recorded has changed.
 func (t *stateTrack) observe(sample stateSample, now time.Time) bool {
+	t.firstSample = cmp.Or(t.firstSample, now)
+	t.wasServed = t.wasServed || sample.found == control.FoundServed
 	if sample.topic() != t.latest {
 		t.latest = sample.topic()
 		t.since = now
@@ -110,8 +115,8 @@ func (t *stateTrack) timeToConfirm(sample *stateSample) time.Duration {
 		return stableFailure
 	case t.recorded.found == control.FoundUnstable:
 		return stableState
-	case t.recorded.found == "" && sample.fails(): // a new service has no route until its health checks pass
-		return timing.Ready
+	case !t.wasServed && sample.fails(): // a new service has no route until its health checks pass and a session is up
+		return timing.Ready - t.since.Sub(t.firstSample)
 	default:
 		return 0
 	}

@@ -49,6 +49,7 @@ func TestStatesAreRecordedWithTheirOnset(t *testing.T) {
 		"ssssss":       {"served from 0"},
 		"uussfffss":    {"unverified from 0", "served from 2", "failing from 4", "served from 7"},
 		"ssfssuss":     {"served from 0"},
+		"uufffss":      {"unverified from 0", "served from 5"},
 		"fffss":        {"served from 3"},
 		"ffffffffffff": {"failing from 0"},
 		"ss--ss":       {"served from 0", "removed from 2", "served from 4"},

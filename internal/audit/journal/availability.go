@@ -14,6 +14,8 @@ const (
 	// stateLag is how long after a recovery a node may still record that clients fail. It needs the gossip of its
 	// peers, and samples the state once a second.
 	stateLag = 4 * time.Second
+	// routeSpreads is how long a new route may take to reach every site.
+	routeSpreads = 5 * time.Second
 )
 
 // Availability is the account of one service for a period. An outage is a time in which any of its clients failed.
@@ -70,8 +72,12 @@ func (l *ledger) account(from, to, knownUntil time.Time) (all []Availability) {
 // that the nodes have recorded. Time is available only if a node has recorded that clients were served. Releases before
 // 0.6.0 recorded no states, so while only those ran, a route without a known failure counts as served.
 func (s *serviceLedger) account(whole periods, c coverage) Availability {
-	routeless := s.routeless(whole[0])
-	measured := union(s.failed).without(routeless)
+	routeless := s.routeless(whole[0].To)
+	// Probes are also lost while a service's first route spreads. No client was served before, so none has failed.
+	losses := slices.DeleteFunc(s.certainLosses, func(loss Period) bool {
+		return len(routeless.overlapping(Period{From: loss.To.Add(-routeSpreads), To: loss.To})) > 0
+	})
+	measured := union(s.failed, losses).without(routeless)
 	reported, outdated := splitAtRecovery(union(s.found.failing), measured)
 	_, outdatedDoubts := splitAtRecovery(s.found.unknown, measured)
 	outages := join(union(measured, reported), outageGap).within(c.observed)
@@ -99,8 +105,8 @@ func (s *serviceLedger) account(whole periods, c coverage) Availability {
 }
 
 // routeless returns the times in which the service had no route, and none was due.
-func (s *serviceLedger) routeless(whole Period) periods {
-	beforeFirst := Period{From: whole.From, To: whole.To, Cause: "the journal has no record of its route"}
+func (s *serviceLedger) routeless(end time.Time) periods {
+	beforeFirst := Period{To: end, Cause: "the journal has no record of its route"}
 	if len(s.held) > 0 {
 		beforeFirst.To = s.held[0].From
 		beforeFirst.Cause = "before its first route in the journal"

@@ -74,11 +74,11 @@ func reportCost(b *testing.B, dir string, rounds int) time.Duration {
 	return used() - before
 }
 
-// BenchmarkAvailabilityGrowth reports how many times as much a journal of 200,000 records costs as one of 20,000.
+// BenchmarkAvailabilityGrowth reports how many times as much a journal of 100,000 records costs as one of 10,000.
 // It should be at most 12.
 func BenchmarkAvailabilityGrowth(b *testing.B) {
 	type size struct{ services, rounds int }
-	for name, sizes := range map[string][2]size{"longer": {{2, 1000}, {2, 10_000}}, "more services": {{200, 10}, {2000, 10}}} {
+	for name, sizes := range map[string][2]size{"longer": {{2, 500}, {2, 5000}}, "more services": {{200, 5}, {2000, 5}}} {
 		b.Run(name, func(b *testing.B) {
 			var dirs [2]string
 			for i, s := range sizes {

@@ -73,6 +73,7 @@ func TestAvailabilityNeedsEvidence(t *testing.T) {
 		"one of two active nodes fails": {
 			append(served, posRecord(2, "b", "route", "announced"), failsAtB), []string{"outage 30-100 at b: clients were not served by b (why)"},
 		},
+		"the first route spreads": {slices.Concat(served, probesLost(0, 3, "b")), nil},
 		"the state lags behind the probes": {
 			slices.Concat(served[1:], probesLost(30, 40, "b"),
 				[]Record{stateRecord(33, "b", control.FoundFailing), stateRecord(42, "b", control.FoundServed)}),

@@ -31,7 +31,8 @@ type serviceLedger struct {
 
 	// ledger.close fills these.
 	held             []*control.Held // by their start
-	failed           []Period        // by the records of routes, health checks and probes
+	failed           []Period        // by the records of routes, nodes and health checks
+	certainLosses    []Period
 	unverifiedLosses []Period
 	unconfigured     []Period
 	found            foundStates
@@ -163,7 +164,7 @@ func (l *ledger) close(end, knownUntil time.Time) coverage {
 			if loss.unverified {
 				s.unverifiedLosses = append(s.unverifiedLosses, loss.Period)
 			} else {
-				s.failed = append(s.failed, loss.Period)
+				s.certainLosses = append(s.certainLosses, loss.Period)
 			}
 		}
 	}
