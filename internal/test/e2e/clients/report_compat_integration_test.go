@@ -1,0 +1,43 @@
+//go:build integration
+
+package clients
+
+import (
+	"testing"
+	"time"
+
+	"rhid/internal/test/lab"
+)
+
+// lb-2 is rolled back, and stores the states that lb-1 records. After its upgrade, lb-1 recovers them from it.
+func TestReportAcrossTheLatestRelease(t *testing.T) {
+	t.Parallel()
+	began := time.Now()
+	p := startPair(t, design{serviceKeys: []string{"failback: {delay: 8s}"}})
+	release := p.lb2.InstallRelease(lab.LatestRelease)
+	for _, n := range p.hosts() {
+		n.Must("sed", "-i", "/^confirm_removals:/d", configFile) // the release lacks this key
+		n.Rhid("reload", "--yes")
+	}
+	p.daemons[p.lb2].Kill()
+	p.daemons[p.lb2] = p.lb2.Start("rhid", release, "run", "--config", configFile)
+	p.awaitSteadyState()
+
+	crashed := time.Now()
+	p.restoreWithoutJournal()
+	p.daemons[p.lb2].Kill()
+	p.daemons[p.lb2] = p.lb2.StartRhid(configFile)
+	p.awaitSteadyState()
+	p.awaitEqualReports(began)
+	if a := p.availability(crashed); len(a.Outages) != 1 || a.Outages[0].Node != "lb-1" {
+		t.Errorf("want the crash of lb-1, got %+v", a)
+	}
+
+	p.lb1.Must("sh", "-c", "ls /var/lib/rhid/journal/recovered/*.jsonl")
+	for _, n := range p.hosts() {
+		release := n.InstallRelease(lab.LatestRelease)
+		for _, command := range []string{"verify", "show", "availability"} {
+			n.Must(release, "audit", command)
+		}
+	}
+}
