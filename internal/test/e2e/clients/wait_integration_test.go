@@ -12,6 +12,8 @@ import (
 	"rhid/internal/test/lab"
 )
 
+func quickFailback() design { return design{serviceKeys: []string{"failback: {mode: auto, delay: 1s}"}} }
+
 // wantCommand runs a rhid command, and checks its exit status and that its output matches a pattern.
 func (p *pair) wantCommand(n *lab.Node, command, status, pattern string) {
 	p.t.Helper()
@@ -25,7 +27,7 @@ func (p *pair) wantCommand(n *lab.Node, command, status, pattern string) {
 
 func TestWaitFailsIfTheMoveIsUndone(t *testing.T) {
 	t.Parallel()
-	p := startPair(t, neverFailBack())
+	p := startPair(t, quickFailback())
 	p.newConnections(firstPort, 20)
 	repair := filter("input", toVIP+" drop", p.lb1)
 	p.awaitRoute(p.lb2)
@@ -42,7 +44,7 @@ func TestWaitFailsIfTheMoveIsUndone(t *testing.T) {
 
 func TestServedClientsProveADrain(t *testing.T) {
 	t.Parallel()
-	p := startPair(t, design{serviceKeys: []string{"failback: {mode: auto, delay: 1s}"}})
+	p := startPair(t, quickFailback())
 	admitOnlyClients(p.lb2)
 	p.newConnections(firstPort, 10)
 	p.newConnections(secondPort, 10)
