@@ -92,7 +92,7 @@ func trafficRows() []Row {
 			Chinese: Text{
 				Title:   "客户端连接失败",
 				Meaning: "客户端的报文到达了该节点，但连接失败。切换无济于事时，告警会持续。",
-				Advice: "告警给出了端口。检查其监听、主机防火墙和回程路由。若所有节点都已让位，rhid 可能让服务留在仍有部分客户端可用的节点上。" +
+				Advice: "告警给出了端口。检查其监听、主机防火墙和回程路由。若所有节点都已退出，rhid 可能让服务留在仍有部分客户端可用的节点上。" +
 					"修复后执行 `rhid failback`，重新尝试各节点。",
 			},
 			Links:    []string{"getting-started/failures.md#what-the-clients-decide"},
