@@ -74,6 +74,10 @@ func TestAvailabilityNeedsEvidence(t *testing.T) {
 			append(served, posRecord(2, "b", "route", "announced"), failsAtB), []string{"outage 30-100 at b: clients were not served by b (why)"},
 		},
 		"the first route spreads": {slices.Concat(served, probesLost(0, 3, "b")), nil},
+		"the successor fails too": {
+			slices.Concat(served, probesLost(27, 31, "b"), []Record{nodeRecord(29, "a", "service", "pos", "attempt failed"), failsAtB}),
+			[]string{"outage 27-100 at a: the service did not answer on a; it also failed on b"},
+		},
 		"the state lags behind the probes": {
 			slices.Concat(served[1:], probesLost(30, 40, "b"),
 				[]Record{stateRecord(33, "b", control.FoundFailing), stateRecord(42, "b", control.FoundServed)}),

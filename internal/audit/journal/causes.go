@@ -18,6 +18,8 @@ const (
 	diagnosisTime = 30 * time.Second
 )
 
+const notServed = "clients were not served"
+
 // cause is why a node stopped serving, in words for a reader who does not know rhid.
 type cause struct {
 	at   time.Time
@@ -98,6 +100,13 @@ func causesBetween(all []cause, from, to time.Time) []cause {
 // explain gives each outage its cause and its node. The cause is the first fault of an active node. If no node has shown
 // one, the outage keeps its symptom, and names the node that had the clients.
 func (s *serviceLedger) explain(outages periods) {
+	// A state that names a node is a fault too. It is dated late, so that the node's own, more exact record comes first.
+	for _, p := range s.found.failing {
+		if p.Node != "" && outages.includes(p.From) {
+			at := earlier(p.To, p.From.Add(causeDelay))
+			s.faults = append(s.faults, cause{at: at, node: p.Node, text: withDetail(notServed+" by "+p.Node, p.Cause)})
+		}
+	}
 	slices.SortStableFunc(s.faults, func(a, b cause) int { return a.at.Compare(b.at) })
 	active := activeNodes{upcoming: s.held}
 	for i := range outages {
@@ -110,10 +119,7 @@ func (s *serviceLedger) explain(outages periods) {
 		}
 		// The start of a probe loss is an estimate, which may precede the move that caused it.
 		nodes := active.at(o.From.Add(min(time.Second, o.To.Sub(o.From)/2)))
-		if o.Node != "" {
-			nodes = []string{o.Node}
-		}
-		text := "clients were not served"
+		text := notServed
 		if len(nodes) > 0 {
 			text += " by " + strings.Join(nodes, ", ")
 		}
