@@ -36,7 +36,7 @@ func run(t *testing.T, s Shape, seed uint64, all []step, pauses []time.Duration)
 func checkInvariants(t *testing.T, s Shape, seed uint64, all []step, pauses []time.Duration) {
 	t.Helper()
 	if broken := runTraced(t, s, seed, all, pauses); len(broken) > 0 {
-		report(t, s, seed, all, pauses, broken)
+		reportShrunk(t, s, seed, all, pauses, broken)
 	}
 }
 
@@ -79,8 +79,8 @@ func TestRandomWorlds(t *testing.T) {
 	})
 }
 
-// report shrinks a failing world by dropping the steps that are not needed, and reports it.
-func report(t *testing.T, s Shape, seed uint64, all []step, pauses []time.Duration, broken []string) {
+// reportShrunk shrinks a failing world by dropping the steps that are not needed, and reports it.
+func reportShrunk(t *testing.T, s Shape, seed uint64, all []step, pauses []time.Duration, broken []string) {
 	for again := true; again; {
 		again = false
 		for i := range all {
