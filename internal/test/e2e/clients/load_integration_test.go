@@ -122,22 +122,23 @@ func (p *pair) listenPacket(n *lab.Node, network, address string) (conn net.Pack
 	return conn
 }
 
-// floodWithSYNs sends SYNs to the first port, each from another port of an address that ignores the answers.
-func (p *pair) floodWithSYNs(perSecond, seconds int) {
+// floodWithSYNs sends SYNs to an address, each from another port of an address that ignores the answers.
+func (p *pair) floodWithSYNs(address string, perSecond, seconds int) {
 	p.t.Helper()
 	const source, batchesPerSecond = "10.3.0.66", 50
 	p.client.Must("ip", "address", "add", source+"/24", "dev", "eth1")
 	filter("input", "ip daddr "+source+" drop", p.client)
 	conn := p.listenPacket(p.client, "ip4:tcp", source)
 	from := netip.MustParseAddr(source)
-	to := netip.MustParseAddrPort(firstPort)
+	to := netip.MustParseAddrPort(address)
 	tick := time.Tick(time.Second / batchesPerSecond)
 	for i := range perSecond * seconds {
 		if i%(perSecond/batchesPerSecond) == 0 {
 			<-tick
 		}
 		if _, err := conn.WriteTo(syn(netip.AddrPortFrom(from, uint16(1024+i)), to), &net.IPAddr{IP: to.Addr().AsSlice()}); err != nil {
-			p.t.Fatal(err)
+			p.t.Error(err)
+			return
 		}
 	}
 }

@@ -148,7 +148,7 @@ backend servers
 
 func (p *pair) status(n *lab.Node) (status control.Status) {
 	p.t.Helper()
-	p.WaitFor("the status of "+n.Name, patience, func() bool { return n.Ask("/v1/status", &status) == nil && len(status.Services) == 1 })
+	p.WaitFor("the status of "+n.Name, patience, func() bool { return n.Ask("/v1/status", &status) == nil && len(status.Services) > 0 })
 	return status
 }
 

@@ -103,7 +103,7 @@ func TestSYNFloodMovesNothing(t *testing.T) {
 	t.Parallel()
 	p := startPair(t, design{})
 	defer quiet(p)() // so no handshake completes during the flood
-	p.floodWithSYNs(3000, 5)
+	p.floodWithSYNs(firstPort, 3000, 5)
 	if halfOpen := strings.Count(p.lb1.Must("ss", "-Htn", "state", "syn-recv"), "\n"); halfOpen < 1000 {
 		t.Errorf("the flood has left only %d half-open connections", halfOpen)
 	}
