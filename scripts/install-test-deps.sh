@@ -27,6 +27,7 @@ keepalived      keepalived
 firewalld       firewalld
 exabgp          exabgp
 chromium        chromium
+fonts-wqy-microhei /usr/share/fonts/truetype/wqy/wqy-microhei.ttc
 socat           socat
 openssl         openssl
 freeradius      freeradius

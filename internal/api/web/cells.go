@@ -33,12 +33,12 @@ func (c cell) Class() string {
 }
 
 // Label returns the key of the cell's text. A node whose clients fail is named as active even if it has failed, because
-// the clients still go there.
+// the clients still go there. One whose route has reached no router is not.
 func (c cell) Label() string {
 	switch {
 	case c.Clients.Fails() && c.Word == "holder":
 		return "role." + string(control.RoleActive)
-	case c.Role != "":
+	case c.Role != "" && c.Word != "no router":
 		return "role." + string(c.Role)
 	default:
 		return "state." + c.Word

@@ -1,0 +1,48 @@
+package daemon
+
+import (
+	"context"
+	"log/slog"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"rhid/internal/alarm"
+	"rhid/internal/api/control"
+	"rhid/internal/api/report"
+	"rhid/internal/audit/journal"
+	"rhid/internal/config"
+	"rhid/internal/config/model"
+)
+
+func TestAlarmIsJournalledAgainWhenItsCauseChanges(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		log := slog.New(slog.DiscardHandler)
+		w := &alarmWatch{journal: newEvents(log, "a", journal.Open("", "a", journal.Keep{}, log))}
+		causes := []alarm.Cause{alarm.CauseNoListener, alarm.CauseNoListener, alarm.CauseHostFirewall, alarm.CauseHostFirewall}
+		w.snapshot = func(context.Context, []report.Service) (*report.Snapshot, error) {
+			s := &report.Snapshot{Now: time.Now(), Model: &model.Model{Config: &config.Config{}}}
+			if len(causes) > 0 {
+				s.Alarms = []control.Alarm{{Code: control.AlarmClientsFailing, What: "atm@a", Cause: causes[0]}}
+				causes = causes[1:]
+			}
+			return s, nil
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		if err := w.run(ctx); err != nil {
+			t.Fatal(err)
+		}
+		var got []string
+		for _, r := range w.journal.kept.Recent() {
+			if r.Code == control.AlarmClientsFailing {
+				got = append(got, r.What+" "+string(r.Alarm.Cause))
+			}
+		}
+		if diff := cmp.Diff([]string{"begins no-listener", "begins host-firewall", "ends host-firewall"}, got); diff != "" {
+			t.Errorf("(-want +got):\n%s", diff)
+		}
+	})
+}
