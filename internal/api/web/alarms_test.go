@@ -41,3 +41,11 @@ func TestSameAlarmOnSeveralNodesIsOneLine(t *testing.T) {
 	wantOnPage(t, "en", v, ">1 alarm<", ">wan on lb-1, lb-2, lb-3<")
 	wantOnPage(t, "zh", v, ">1 条告警<", ">wan（lb-1, lb-2, lb-3）<")
 }
+
+func TestDeadApplicationDoesNotReadAsARoutingFault(t *testing.T) {
+	v := viewOf(control.Service{State: control.StateDown})
+	v.Status.Alarms = []control.Alarm{{Code: control.AlarmNoHolder, What: "atm", Service: "atm", Cause: alarm.CauseChecksFail}}
+	v.groupAlarms()
+	wantOnPage(t, "en", v, `<b class="badge">The service fails on every node</b>`)
+	wantOnPage(t, "zh", v, `<b class="badge">`+v.Status.Alarms[0].Row().Chinese.Title+"</b>")
+}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"rhid/internal/alarm"
 	"rhid/internal/api/control"
 )
 
@@ -34,14 +35,18 @@ func (c catalogue) describeEvent(e control.Event) string {
 	sentence := c.lookup("event", key+"."+e.Code)
 	if sentence == "" {
 		sentence = cmp.Or(c.lookup("event", key), c["event.other"])
-		if cause := c.causeOf(e); cause != "" {
-			sentence = c.format("page.because", sentence, cause)
+		if reason := c.causeOf(e); reason != "" {
+			sentence = c.format("page.because", sentence, reason)
 		}
+	}
+	var cause alarm.Cause
+	if e.Alarm != nil {
+		cause = e.Alarm.Cause
 	}
 	// One pass replaces all placeholders, so that a name which looks like one stays as it is.
 	return strings.NewReplacer(
 		"{node}", e.Node, "{subject}", e.Subject, "{service}", cmp.Or(e.Service, e.Subject), "{what}", e.What,
-		"{alarm}", c.label("alarm", e.Code),
+		"{alarm}", c.alarmTitle(e.Code, cause),
 	).Replace(sentence)
 }
 

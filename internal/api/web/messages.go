@@ -39,6 +39,9 @@ func (c catalogue) addEnglishAlarmTexts() {
 	}
 	for _, row := range alarm.Rows() {
 		c["alarm."+row.Code] = row.English.Title
+		for _, variant := range row.Variants {
+			c["alarm."+row.Code+"."+string(variant.Cause)] = row.For(variant.Cause).English.Title
+		}
 	}
 }
 
@@ -50,6 +53,9 @@ func (c catalogue) addChineseAlarmTexts() {
 	}
 	for _, row := range alarm.Rows() {
 		c["alarm."+row.Code] = row.Chinese.Title
+		for _, variant := range row.Variants {
+			c["alarm."+row.Code+"."+string(variant.Cause)] = row.For(variant.Cause).Chinese.Title
+		}
 		c["alarm-help."+row.Code] = alarm.Plain(row.Chinese.Meaning)
 	}
 }
@@ -63,6 +69,11 @@ func (c catalogue) lookup(group string, code any) string { return c[group+"."+fm
 // label returns the text of a code, or else the code itself, which may come from a newer peer.
 func (c catalogue) label(group string, code any) string {
 	return cmp.Or(c.lookup(group, code), fmt.Sprint(code))
+}
+
+// alarmTitle returns the title of an alarm's cause if it has one, and otherwise that of its code.
+func (c catalogue) alarmTitle(code string, cause alarm.Cause) string {
+	return cmp.Or(c.lookup("alarm", code+"."+string(cause)), c.label("alarm", code))
 }
 
 // text is label for a whole key.

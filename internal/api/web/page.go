@@ -53,6 +53,7 @@ func pages() map[string]*template.Template {
 			"evidence": messages.describeEvidence,
 			"text":     messages.text,
 			"services": messages.nameServices,
+			"title":    messages.alarmTitle,
 			"advice":   func(code string, cause alarm.Cause) string { return advise(lang, code, cause) },
 			"age":      report.Age,
 			"clock":    clock,
