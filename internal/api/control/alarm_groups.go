@@ -162,10 +162,11 @@ func (g *AlarmGroup) Details() string {
 	return strings.Join(texts, "; ")
 }
 
-// wordingOf returns a detail without the names of the nodes and without digits.
+// wordingOf returns a detail without the names of the nodes and without numbers.
 func wordingOf(detail string, nodes []string) string {
 	others := slices.DeleteFunc(words(detail), func(word string) bool { return slices.Contains(nodes, word) })
-	return strings.Join(strings.FieldsFunc(strings.Join(others, " "), unicode.IsDigit), "")
+	isOfNumber := func(r rune) bool { return unicode.IsDigit(r) || r == '.' }
+	return strings.Join(strings.FieldsFunc(strings.Join(others, " "), isOfNumber), "")
 }
 
 func words(text string) []string {

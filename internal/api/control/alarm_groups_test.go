@@ -33,6 +33,10 @@ func TestGroupAlarms(t *testing.T) {
 			[]string{"cannot-serve|web@a||refused", "cannot-serve|web@b||timeout", "cannot-serve|web@c||refused"},
 			[]string{"cannot-serve web on a, b, c: a: refused (likewise c); b: timeout"},
 		},
+		"a fraction is a number too": {
+			[]string{"cannot-serve|web@a||silent for 2 s", "cannot-serve|web@b||silent for 1.8 s"},
+			[]string{"cannot-serve web on a, b: a: silent for 2 s (likewise b)"},
+		},
 		"the nodes are the subject": {
 			[]string{"node-dead|a||silent", "node-dead|c||silent", "overloaded|b||busy", "overloaded|d|d|busy"},
 			[]string{"node-dead a, c: silent", "overloaded b, d: busy"},
