@@ -32,6 +32,7 @@ type clusterSpec struct {
 	checkTimers     string   // of those checks
 	tcpChecks       bool     // connect to checkPort and the following ports, instead of reading files
 	options         []string // lines of the cluster section
+	serviceKeys     string   // added to each service, with a comma after each
 	reflect         bool     // the router sends the VIPs' routes back to the nodes
 }
 
@@ -72,8 +73,8 @@ nodes:
 	}
 	fmt.Fprintf(&b, "  c%d: {type: file, path: %s}\nservices:\n", c.ownChecks, checkFile(c.ownChecks))
 	for i := range c.services {
-		fmt.Fprintf(&b, "  - {name: s%d, vips: [%s/32], check: c%d, failback: {delay: 2s}, order: [%s, %s, %s, %s]}\n",
-			i, vip(i), min(i, c.ownChecks), c.nodeName(i), c.nodeName(i+1), c.nodeName(i+2), c.nodeName(i+3))
+		fmt.Fprintf(&b, "  - {name: s%d, vips: [%s/32], check: c%d, %sfailback: {delay: 2s}, order: [%s, %s, %s, %s]}\n",
+			i, vip(i), min(i, c.ownChecks), c.serviceKeys, c.nodeName(i), c.nodeName(i+1), c.nodeName(i+2), c.nodeName(i+3))
 	}
 	return b.String()
 }
