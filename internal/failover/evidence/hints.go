@@ -115,13 +115,10 @@ func (j judge) hasClientsOf(peer *cluster.NodeView) bool {
 // missedPeers returns the peers whose route has been absent for accept_timeout from the routers that they share with this node.
 // A peer that has lost all its clients to this node is named at once, so that it withdraws before its route can return and draw them back.
 func (s *Service) missedPeers() (peers []string) {
-	if !s.usesBGP() {
-		return nil
-	}
 	for peer := range s.view.Node.LivePeers {
 		current := &s.verdictOn(peer.Name).hint
 		overdue := s.view.Elapsed(current.goneSince, s.view.Node.Config().BGP.AcceptTimeout) && s.sharesRouters(peer.Name)
-		if overdue || current.confirmed {
+		if (overdue && s.usesBGP()) || current.confirmed {
 			peers = append(peers, peer.Name)
 		}
 	}

@@ -30,7 +30,7 @@ func (s *Service) OwnRoute(doubted bool) (own OwnRoute) {
 		}
 	}
 	own.SitePreference = doubted && s.mayBeSitePreference(s.self())
-	if s.usesBGP() && own.Reached == nil {
+	if own.Reached == nil {
 		own.MissedByPeer = s.missedByPeer()
 	}
 	return own
@@ -39,14 +39,20 @@ func (s *Service) OwnRoute(doubted bool) (own OwnRoute) {
 // missedByPeer decides whether to believe a peer that cannot see this node's route in their shared routers.
 //
 // It is believed while the peer's own routes arrive here. If neither sees the other's routes, either
-// may be the one that is filtered, and neither may withdraw.
+// may be the one that is filtered, and neither may withdraw. With OSPF, a peer says so only if the path probes of every node prove it.
 //
 // Without this rule, a node without path probes or BMP could not learn that its router filters it, and would raise no alarm.
 //
-// Script: refusal-seen-by-peer.
+// Scripts: refusal-seen-by-peer, ospf-filter-awaits-failback.
 func (s *Service) missedByPeer() string {
 	for peer := range s.view.Node.LivePeers {
-		if s.net.BGP.RoutesFrom[peer.Name] > 0 && slices.Contains(peer.Service(s.view.Name).Misses, s.self()) {
+		if !slices.Contains(peer.Service(s.view.Name).Misses, s.self()) {
+			continue
+		}
+		if !s.usesBGP() {
+			return fmt.Sprintf("the routers send the path probes of every node to %s: a route filter, or a link that flaps", peer.Name)
+		}
+		if s.net.BGP.RoutesFrom[peer.Name] > 0 {
 			return fmt.Sprintf("no router sends its route to %s: a link that is down or flaps, an import filter, no policy (RFC 8212), dampening%s",
 				peer.Name, s.nextHopCause())
 		}
