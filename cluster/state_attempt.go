@@ -15,6 +15,9 @@ type Attempt struct {
 	// Uncovers means that the sender has withdrawn the last route of its election, so that clients can find a route that
 	// this one was hiding. It describes an action, not an observation.
 	Uncovers bool `json:"uncovers,omitempty"`
+	// OnlyNewConnections means that new connections failed as soon as the service probes did, and the sender's established
+	// connections did not. A new allow list that drops probes and strangers looks the same.
+	OnlyNewConnections bool `json:"only_new_connections,omitempty"`
 
 	// The remaining fields are for display only. The times are by the sender's wall clock.
 

@@ -46,6 +46,8 @@ type ClientEvidence struct {
 	Working int `json:"working,omitempty"`
 	// Stalled counts the established connections whose client gets no answer (an observation).
 	Stalled int `json:"stalled,omitempty"`
+	// SomeFailed means that an attempt has failed at this port since the sender began to watch it (an observation).
+	SomeFailed bool `json:"some_failed,omitempty"`
 }
 
 // String returns, for example, "port 8583: 0 of 14 new connections completed in 2 s; 6 old ones work".

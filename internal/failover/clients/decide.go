@@ -25,6 +25,8 @@ type Situation struct {
 	WasFiltered bool
 	// Searching means that some node's attempt has failed in this outage, so the same loss here may be the same fault.
 	Searching bool
+	// TerminalsMoved means that only new connections have failed in this outage, at peers whose terminals may now come here.
+	TerminalsMoved bool
 	// Returned means that this node withdrew its route only recently, so its connections may be older than its present route.
 	Returned bool
 	// SharesFlows means that the routers spread the traffic over this node and others, so a loss is not known to be here.
@@ -70,6 +72,8 @@ type Decision struct {
 	Arrived bool
 	// Connections means that established connections work at that port.
 	Connections bool
+	// OnlyNewConnections means that this node must step down for failures that may also be those of strangers at a new filter.
+	OnlyNewConnections bool
 }
 
 // Reason says why this node steps down. Failed must not be empty.
@@ -100,6 +104,8 @@ func (w *Watch) Decide(clock *timing.Clock, in *Situation) (d Decision) {
 	d.Connections = worst.Working > 0
 	if len(d.Failed) == 0 {
 		w.weighSuspicion(&d, clock, all, in)
+	} else {
+		d.OnlyNewConnections = w.mayBeNewFilter(all, clock.Now)
 	}
 	return d
 }

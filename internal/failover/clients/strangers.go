@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"rhid/cluster"
 	"rhid/internal/clientwatch"
 	"rhid/internal/failover/timing"
 )
@@ -23,10 +24,36 @@ type portLoss struct {
 	searching   bool // Another attempt had just failed.
 	// The port's connections were all opened in spite of the loss, because it came with the service to a node that had none.
 	followedService bool
+	// The terminals of a peer have lost their node for what may have been the failures of strangers.
+	terminalsMoved bool
 }
 
-// expectsTerminals reports whether the terminals were served behind the same filter, and may have yet to reconnect here.
-func (l *portLoss) expectsTerminals() bool { return l.knownFilter && !l.searching }
+// expectsTerminals reports whether the terminals did not fail in the same loss elsewhere, and may have yet to reconnect here.
+func (l *portLoss) expectsTerminals() bool {
+	return (l.knownFilter && !l.searching) || l.terminalsMoved
+}
+
+// mayBeNewFilter reports whether the failing ports look as they would behind a new allow list: the failures began with the loss,
+// the path probes pass, the service listens, and the host has connections, none of which has stalled.
+func (w *Watch) mayBeNewFilter(evidence []cluster.ClientEvidence, now time.Time) bool {
+	for _, e := range evidence {
+		if e.Verdict == cluster.ClientsCutOff {
+			return false
+		}
+		if e.Verdict != cluster.ClientsFailing {
+			continue
+		}
+		v := w.vips[e.VIP]
+		p := v.ports[clientwatch.Port{Number: e.Port, UDP: e.UDP}]
+		isNewPortLoss := !p.loss.knownFilter && !p.loss.searching && v.wholeLossSince.IsZero()
+		connectionsLive := v.terminalsAtLostPorts() > 0 && !p.seen.stalledConnections.hasBegun()
+		beganWithLoss := w.contradictionOf(v, p, now).comesAfter(&p.seen)
+		if !isNewPortLoss || !beganWithLoss || !connectionsLive || p.seen.latest.Listener == clientwatch.NoListener {
+			return false
+		}
+	}
+	return true
+}
 
 // trackLosses records since when each port has been lost.
 func (w *Watch) trackLosses(in *Situation, now time.Time) {
@@ -55,6 +82,9 @@ func (w *Watch) trackLosses(in *Situation, now time.Time) {
 					since: now, knownFilter: trustsFilter && loss.Filter.concerns(key), searching: in.Searching,
 					followedService: in.Searching && !in.Returned && !in.Settled, sharesFlows: in.SharesFlows,
 				})
+			}
+			if in.TerminalsMoved && loss.Ports != nil && !p.loss.since.IsZero() {
+				p.loss.terminalsMoved = true
 			}
 		}
 	}

@@ -150,6 +150,7 @@ func (p *port) describe(e *cluster.ClientEvidence) {
 	e.Verdict = p.verdict
 	e.Working = p.seen.latest.Working
 	e.Stalled = p.seen.latest.Stalled
+	e.SomeFailed = p.seen.streams.total.failed > 0
 	if p.seen.stalledConnections.hasBegun() {
 		e.Stalled += p.seen.latest.Waiting
 	}

@@ -44,10 +44,26 @@ func (s *Service) ForClients(own *Own, suspected []netip.Prefix) (in clients.Sit
 	in.Suspected = suspected
 	in.Settled = s.view.Elapsed(own.ExportedSince, s.settleTime())
 	in.Searching = s.anyAttemptFailed()
+	in.TerminalsMoved = !own.SteppedDown && s.onlyNewConnectionsFailed()
 	in.WasFiltered = s.wasFiltered()
 	in.SharesFlows = j.sharesFlows() && j.drawsFlows()
 	in.ClosedEverywhere = s.closedEverywhere()
 	return in
+}
+
+// onlyNewConnectionsFailed reports that some peer's attempt has failed in this outage, and every such attempt for new connections only.
+func (s *Service) onlyNewConnectionsFailed() (failed bool) {
+	for peer := range s.view.Node.LivePeers {
+		attempt := peer.Service(s.view.Name).LastAttempt()
+		if !attempt.Tried || !s.view.SameScope(peer) {
+			continue
+		}
+		if !attempt.OnlyNewConnections {
+			return false
+		}
+		failed = true
+	}
+	return failed
 }
 
 // lossOf merges the suspicions of all nodes about one VIP. It names ports only if every such node has lost only ports.

@@ -193,6 +193,7 @@ func (s *Service) addPeers(e *recovery.Evidence) {
 				LosesPorts:      losesPorts,
 				ServesLostPorts: servesLostPorts,
 				FailsSome:       slices.ContainsFunc(state.Clients, failsBesideConnections),
+				DropsStrangers:  slices.ContainsFunc(state.Clients, dropsStrangers),
 			})
 		}
 	}
@@ -220,6 +221,11 @@ func (s *Service) portsLostAt(peer *cluster.NodeView) (lost, served bool) {
 
 func failsBesideConnections(e cluster.ClientEvidence) bool {
 	return e.Verdict == cluster.ClientsFailing && e.Working > 0
+}
+
+// dropsStrangers reports that some attempts have failed at a port whose clients are served.
+func dropsStrangers(e cluster.ClientEvidence) bool {
+	return e.Verdict == cluster.ClientsServed && e.SomeFailed
 }
 
 // isFit reports that a node could take the service over. A node that is cut off can, as soon as the active node has stepped down.

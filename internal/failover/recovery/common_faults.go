@@ -19,6 +19,8 @@ type follower struct {
 	steppedDown bool // The peer has concluded that its own attempt has failed.
 	losesProbes bool // This node's service probes have been lost at the peer for longer than a move explains.
 
+	dropsStrangers bool // Attempts have failed at the peer too, beside clients that it serves.
+
 	lostSince    time.Time // They have been lost there since then.
 	refutedSince time.Time // The peer's clients have been served in spite of that since then.
 }
@@ -65,6 +67,9 @@ func (t *transition) trackFollower() {
 	if t.failsAlike(peer) {
 		f.steppedDown = true
 	}
+	if peer.DropsStrangers {
+		f.dropsStrangers = true
+	}
 	if t.clock.Elapsed(f.lostSince, timing.LossNoticed) {
 		f.losesProbes = true
 	}
@@ -96,18 +101,21 @@ func (t *transition) losesSameProbes(p Peer) bool {
 //
 // It counts against none if it ends at the node to which it followed, without a further move. The failure has followed if that
 // node has stepped down without serving more ports. It has also followed if this node's service probes were lost there for
-// LossNoticed (0.5 s), unless that node's clients have shown them to be filtered.
+// LossNoticed (0.5 s), unless that node's clients have shown them to be filtered. If only new connections failed here, and some
+// fail there too while the clients are served, they were those of strangers, and there was no fault at all.
 //
 // The node that has the service becomes fit first. The others wait until the service has worked for loss_time, plus
 // HoldDownStagger (0.3 s) for each place in the takeover order, so that they do not all announce.
 //
 // Without this rule, a port that the routers close for a minute would leave every node but one stepped down.
 //
-// Scripts: port-closed-everywhere, filter-ends-no-step-down, different-faults-count-apart, common-fault-ends-in-order.
+// Scripts: port-closed-everywhere, filter-ends-no-step-down, different-faults-count-apart, common-fault-ends-in-order,
+// strangers-at-new-filter.
 func (t *transition) hasEndedAtFollower() bool {
 	f := &t.follower
 	probesReturned := f.losesProbes && !t.seen.lossWasRefuted && t.probesPass()
-	if !f.steppedDown && !probesReturned {
+	wereStrangers := t.Attempt.OnlyNewConnections && t.seen.lossWasRefuted && f.dropsStrangers
+	if !f.steppedDown && !probesReturned && !wereStrangers {
 		return false
 	}
 	peer, _ := t.findPeer(t.isFollower)

@@ -89,6 +89,8 @@ type Evidence struct {
 	Replaces bool
 	// Connections means that established connections work at this node, even if new connections fail.
 	Connections bool
+	// OnlyNewConnections means that the failures behind Fault may also be those of strangers at a new filter.
+	OnlyNewConnections bool
 
 	// SettledAt is the time from which the probe results are about the present routes. It is zero while a node is
 	// changing its route, and lies in the future while a silent node's route may remain in the routers.
@@ -169,6 +171,8 @@ type Peer struct {
 	ServesLostPorts bool
 	// FailsSome means that some of the peer's clients fail at a port at which established connections work.
 	FailsSome bool
+	// DropsStrangers means that some attempts have failed at a port at which the peer's clients are served.
+	DropsStrangers bool
 }
 
 func isFit(p Peer) bool     { return p.Fit }

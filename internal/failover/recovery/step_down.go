@@ -52,6 +52,7 @@ func (t *transition) failAttempt(fault Fault) {
 
 	t.Attempt = cluster.Attempt{
 		Tried: true, Round: t.latestRound(), Served: in.Served, Backup: in.Role != Active, Result: fault.Reason, FailedAt: now,
+		OnlyNewConnections: in.OnlyNewConnections,
 	}
 	t.Serves = false
 	t.action.Failed = true
