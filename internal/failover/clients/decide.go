@@ -4,8 +4,10 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
+	"time"
 
 	"rhid/cluster"
+	"rhid/internal/clientwatch"
 	"rhid/internal/failover/timing"
 )
 
@@ -74,6 +76,8 @@ type Decision struct {
 	Connections bool
 	// OnlyNewConnections means that this node must step down for failures that may also be those of strangers at a new filter.
 	OnlyNewConnections bool
+	// Dropped means that this node must step down for clients that get no answer, which a missing listener does not explain.
+	Dropped bool
 }
 
 // Reason says why this node steps down. Failed must not be empty.
@@ -106,6 +110,7 @@ func (w *Watch) Decide(clock *timing.Clock, in *Situation) (d Decision) {
 		w.weighSuspicion(&d, clock, all, in)
 	} else {
 		d.OnlyNewConnections = w.mayBeNewFilter(all, clock.Now)
+		d.Dropped = slices.ContainsFunc(all, func(e cluster.ClientEvidence) bool { return w.dropsClients(e, clock.Now) })
 	}
 	return d
 }
@@ -127,6 +132,16 @@ func (w *Watch) hasFailedHere(loss Loss, evidence []cluster.ClientEvidence, in *
 // needsMove reports whether the clients of a port fail, and another node might serve them.
 func (w *Watch) needsMove(e cluster.ClientEvidence, in *Situation) bool {
 	return e.Verdict == cluster.ClientsFailing && !w.isMoveFutile(e, in)
+}
+
+// dropsClients reports whether the clients of a port have failed from the start of the loss, and none has been refused.
+func (w *Watch) dropsClients(e cluster.ClientEvidence, now time.Time) bool {
+	if e.Verdict != cluster.ClientsFailing || e.UDP {
+		return false
+	}
+	v := w.vips[e.VIP]
+	p := v.ports[clientwatch.Port{Number: e.Port}]
+	return p.seen.refusedAt.IsZero() && w.contradictionOf(v, p, now).comesAfter(&p.seen)
 }
 
 // relevantEvidence decides which clients may answer a suspicion.

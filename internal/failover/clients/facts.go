@@ -30,6 +30,7 @@ type portFacts struct {
 	recent []attempts // These are the attempts of the last loss_time.
 
 	completedAt time.Time // An attempt last completed then.
+	refusedAt   time.Time // An attempt was last refused then.
 	fullAt      time.Time // The accept queue was last full then.
 	arrivals    arrivals  // These are recorded only for a listed TCP port.
 
@@ -152,6 +153,7 @@ func (f *portFacts) record(r clientwatch.PortReport, now time.Time, lossTime tim
 		f.forgetFailedAttempts()
 		f.forgetStalls()
 	case r.Refused > 0:
+		f.refusedAt = now
 		f.failedAttempts.add(now, true)
 	case r.Failed > 0:
 		f.failedAttempts.add(now, r.Ignored)

@@ -121,10 +121,12 @@ func (v *vip) recordBusyPorts(now time.Time) {
 // Clients contradict a loss by working at the lost ports. Failures that begin afterwards count only if what was working
 // stops: this host ignores its old connections, failures take the place of a steady stream of successes, or the listener
 // is gone. They also count if the path probes are lost as well, and no client has worked since.
+// A node that takes over from a node whose terminals had not failed gives them quietPause (40 s) to reconnect.
 //
 // Without this rule, a scanner or one branch's fault would move a service behind a filter, and reset every terminal.
 //
-// Scripts: strangers-behind-filter, way-back-lost, stream-stops-behind-filter, strangers-after-failover, new-loss-behind-filter.
+// Scripts: strangers-behind-filter, way-back-lost, stream-stops-behind-filter, strangers-after-failover, new-loss-behind-filter,
+// terminals-are-awaited-once.
 func (w *Watch) discountStrangers(v *vip, key clientwatch.Port, now time.Time) bool {
 	p := v.ports[key]
 	if p.loss.since.IsZero() {

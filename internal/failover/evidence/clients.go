@@ -51,14 +51,18 @@ func (s *Service) ForClients(own *Own, suspected []netip.Prefix) (in clients.Sit
 	return in
 }
 
-// onlyNewConnectionsFailed reports that some peer's attempt has failed in this outage, and every such attempt for new connections only.
+// onlyNewConnectionsFailed reports that some peer's attempt has failed in the first round of this outage, and every such attempt for
+// new connections only. By a later round, the terminals have had their time.
 func (s *Service) onlyNewConnectionsFailed() (failed bool) {
+	if s.view.Reported(s.self()).LastAttempt().Round > 0 {
+		return false
+	}
 	for peer := range s.view.Node.LivePeers {
 		attempt := peer.Service(s.view.Name).LastAttempt()
 		if !attempt.Tried || !s.view.SameScope(peer) {
 			continue
 		}
-		if !attempt.OnlyNewConnections {
+		if !attempt.OnlyNewConnections || attempt.Round > 0 {
 			return false
 		}
 		failed = true

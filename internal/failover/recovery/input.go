@@ -91,6 +91,8 @@ type Evidence struct {
 	Connections bool
 	// OnlyNewConnections means that the failures behind Fault may also be those of strangers at a new filter.
 	OnlyNewConnections bool
+	// Dropped means that the clients behind Fault get no answer. Without a listener they would be refused.
+	Dropped bool
 
 	// SettledAt is the time from which the probe results are about the present routes. It is zero while a node is
 	// changing its route, and lies in the future while a silent node's route may remain in the routers.

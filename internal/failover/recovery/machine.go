@@ -51,7 +51,7 @@ type history struct {
 
 	repairsAtFailure    Repairs // These were the counts when this node's attempt failed.
 	linkWorkedAtFailure bool    // Input.LinkWorks was true at that time.
-	lackedListener      bool    // Input.Listens was false at that time.
+	lackedListener      bool    // A missing listener explained the failure.
 	lossHasEnded        bool    // The probes have passed for loss_time since that time.
 	lossWasRefuted      bool    // Since that time, a peer has served its clients at the ports whose probes are lost.
 	beforeBackup        Tally   // These ports worked just before this node announced its backup route.

@@ -7,13 +7,15 @@ package recovery
 // causeHasEnded decides whether a step-down ends without an operator's command.
 //
 // It ends when its cause is seen to have ended, and no timer ends it. One sign is the return of what may have made this node fail: a
-// missing listener; its health, if the packets got to the host; otherwise a BGP session, or a link that did not work. The others
-// are that the service works at this node again, and that the failure has ended at the node to which it followed the service.
+// missing listener, unless the clients got no answer at all; its health, if the packets got to the host; otherwise a BGP session,
+// or a link that did not work. The others are that the service works at this node again, and that the failure has ended at the
+// node to which it followed the service.
 // The node then starts a hold-down, so the fail-back policy decides whether it gets the service back.
 //
 // Without this rule, a repaired node would remain a last resort, or the service would fail back to a node that is still broken.
 //
-// Scripts: failed-move-not-repeated, proxy-restart-ends-step-down, silent-link-with-gossip, flap-repairs-no-black-hole.
+// Scripts: failed-move-not-repeated, proxy-restart-ends-step-down, silent-link-with-gossip, flap-repairs-no-black-hole,
+// listener-repairs-no-black-hole.
 func (t *transition) causeHasEnded() bool {
 	return t.isRepaired() || t.worksHere() || t.hasEndedAtFollower()
 }

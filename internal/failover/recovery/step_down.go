@@ -41,7 +41,7 @@ func (t *transition) failAttempt(fault Fault) {
 	t.seen.uncoveredAt = time.Time{}
 	t.seen.repairsAtFailure = in.Repairs
 	t.seen.linkWorkedAtFailure = in.LinkWorks
-	t.seen.lackedListener = !in.Listens
+	t.seen.lackedListener = !in.Listens && !in.Dropped
 	t.seen.lossHasEnded = false
 	t.seen.lossWasRefuted = false
 	t.follower = follower{}
