@@ -32,7 +32,7 @@ type Evidence struct {
 	State  ServiceState `json:"state"` // degraded means that only some of the site's nodes or routers fail
 	Basis  Basis        `json:"basis"`
 	Cause  alarm.Cause  `json:"cause,omitempty"` // the fault that a failure points to; the alarm has the advice for it
-	Nodes  []string     `json:"nodes,omitempty"` // at which the clients are served, or fail
+	Nodes  []string     `json:"nodes,omitempty"` // at which the clients are served or fail; if unverified, those that the route leads to
 	Detail string       `json:"detail"`          // the basis as a sentence
 }
 

@@ -158,16 +158,16 @@ func unroutedEvidence(r *Service) (control.ServiceState, control.Basis) {
 //
 // Any failure counts, and the service has failed as a whole if nothing shows that any client is served. Without a failure,
 // each port of each VIP needs evidence from one site. One is enough, because another may have no live node to probe from.
-// It is not enough while another site is losing its probes.
+// It is not enough while another site is losing its probes, or is routed to a node at which nothing shows the port to work.
 func sumUp(all []control.Evidence) (control.Delivery, *control.Evidence) {
 	var failure, missing *control.Evidence
 	anyWorks := false
-	shown := map[port]bool{}
+	shown := map[port][]string{} // the nodes at which each port works
 	for i := range all {
 		e := &all[i]
 		if e.State == control.StateUp || e.State == control.StateDegraded {
 			anyWorks = true
-			shown[portOf(e)] = true
+			shown[portOf(e)] = append(shown[portOf(e)], e.Nodes...)
 		}
 		if e.Fails() && (failure == nil || (failure.Nodes == nil && e.Nodes != nil)) {
 			failure = e
@@ -175,7 +175,9 @@ func sumUp(all []control.Evidence) (control.Delivery, *control.Evidence) {
 	}
 	for i := range all {
 		e := &all[i]
-		lacksEvidence := !shown[portOf(e)] || e.Basis == control.BasisUnconfirmedLoss
+		nodes, isShown := shown[portOf(e)]
+		leadsElsewhere := slices.ContainsFunc(e.Nodes, func(node string) bool { return !slices.Contains(nodes, node) })
+		lacksEvidence := !isShown || leadsElsewhere || e.Basis == control.BasisUnconfirmedLoss
 		if lacksEvidence && (missing == nil || missing.Basis == control.BasisNoProber) {
 			missing = e
 		}

@@ -88,15 +88,39 @@ func (s *Snapshot) portEvidence(r *Service, paths control.Paths) (all []control.
 			all = append(all, e)
 		}
 	}
-	// Between two attempts of a recovery, no probe has a result. The outage goes on until something shows a success.
-	isKnown := func(e control.Evidence) bool { return e.State != control.StateUnverified }
-	if !r.Unreachable.IsZero() && !slices.ContainsFunc(all, isKnown) {
-		for i := range all {
-			all[i].State = control.StateDown
-			all[i].Basis = control.BasisProbesLost
-		}
+	if !r.Unreachable.IsZero() {
+		continueOutage(all, witnesses)
 	}
 	return all
+}
+
+// continueOutage marks the ports without evidence as down. Between two attempts of a recovery the lost probes have no
+// result, and the outage goes on until a probe or a client shows a success. If some ports worked in an earlier attempt,
+// it goes on as a partial one.
+func continueOutage(all []control.Evidence, witnesses []witness) {
+	if clientsOverruleProbes(all) || slices.ContainsFunc(all, func(e control.Evidence) bool { return e.Fails() }) {
+		return
+	}
+	works := map[port]bool{}
+	for i := range all {
+		if all[i].State == control.StateUp {
+			works[portOf(&all[i])] = true
+		}
+	}
+	for i := range all {
+		e := &all[i]
+		mayBeIdle := e.UDP && len(works) > 0 // The route works, and no probe of a UDP port can have been lost.
+		if !works[portOf(e)] && !mayBeIdle {
+			e.State = downIf(len(works) > 0 || !hasPartlyWorked(witnesses))
+			e.Basis = control.BasisProbesLost
+			e.Nodes = nil
+		}
+	}
+}
+
+// hasPartlyWorked reports that some ports worked during a failed attempt of the present recovery.
+func hasPartlyWorked(witnesses []witness) bool {
+	return slices.ContainsFunc(witnesses, func(w witness) bool { return w.state.LastAttempt().Served > 0 })
 }
 
 // serversOf returns the nodes that a site's path probes reach, and the announcing nodes of that site.
@@ -136,7 +160,7 @@ func (v *siteView) judge(p port) control.Evidence {
 	if failure := v.silentFailure(p); failure.State != "" {
 		return failure
 	}
-	return control.Evidence{State: control.StateUnverified, Basis: v.missingEvidence(p)}
+	return control.Evidence{State: control.StateUnverified, Basis: v.missingEvidence(p), Nodes: v.path.Nodes}
 }
 
 // downIf returns the state of something whose clients fail: down if all of them do, and degraded otherwise.
@@ -267,6 +291,7 @@ func (v *siteView) silentFailure(p port) control.Evidence {
 		down.Basis = control.BasisPortRefused
 		down.Cause = alarm.CauseNoListener
 	case !v.service.Unreachable.IsZero() && v.hasUnconfirmedLoss(p): // Each attempt of a recovery has to confirm the loss again.
+		down.State = downIf(!hasPartlyWorked(v.all))
 		down.Basis = control.BasisProbesLost
 	default:
 		return control.Evidence{}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/netip"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -90,6 +91,33 @@ func TestStateFollowsFromTheEvidence(t *testing.T) {
 		}
 		if (v.Summary == "") != (v.State == control.StateUp) {
 			t.Errorf("%s: the service is %s, with the summary %q", name, v.State, v.Summary)
+		}
+	}
+}
+
+func TestOneSiteSpeaksOnlyForTheNodesThatItReaches(t *testing.T) {
+	for node, want := range map[string]control.Delivery{"b1": control.DeliveryServed, "a1": control.DeliveryUnverified} {
+		got, _ := sumUp([]control.Evidence{
+			{Port: 443, Site: "a", State: control.StateUnverified, Basis: control.BasisNoProber, Nodes: []string{node}},
+			{Port: 443, Site: "b", State: control.StateUp, Basis: control.BasisServiceProbe, Nodes: []string{"b1"}},
+		})
+		if got != want {
+			t.Errorf("site a is routed to %s: the delivery is %s, want %s", node, got, want)
+		}
+	}
+}
+
+func TestOutageGoesOnBetweenTwoAttempts(t *testing.T) {
+	conf := config.Service{Ports: []int{443, 8583}, UDPPorts: []int{53}}
+	for want, probes := range map[control.Delivery]cluster.Path{
+		control.DeliveryFailed:     {},
+		control.DeliveryPartial:    {Nodes: []string{"a1"}, Service: cluster.ServiceAnswers, Unanswered: []uint16{8583}},
+		control.DeliveryUnverified: {Nodes: []string{"a1"}, Service: cluster.ServiceVerified},
+	} {
+		s, r := pair(conf, cluster.ServiceState{}, cluster.ServiceState{Paths: []cluster.Path{probes}})
+		r.Unreachable = time.Unix(1e9, 0)
+		if got := s.Assess(r).Delivery; got != want {
+			t.Errorf("with the probes %+v, the delivery is %s, want %s", probes, got, want)
 		}
 	}
 }
