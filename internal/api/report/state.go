@@ -76,6 +76,9 @@ func (s *Snapshot) assess(r *Service, paths control.Paths, holders []control.Hol
 			evidence[i] = control.Evidence{VIP: e.VIP, Port: e.Port, UDP: e.UDP, Site: e.Site, State: state, Basis: basis}
 		}
 	}
+	if s.View != nil && s.View.Certainty == cluster.Settling {
+		distrustSuccesses(evidence)
+	}
 	delivery, decisive := sumUp(evidence)
 	a := Assessment{Delivery: delivery, Evidence: evidence}
 	switch delivery {
@@ -96,6 +99,17 @@ func (s *Snapshot) assess(r *Service, paths control.Paths, holders []control.Hol
 		}
 	}
 	return a
+}
+
+// distrustSuccesses turns each success into unverified. After a start or a stall, a node's reports of its peers may be old
+// until it has synchronised with them.
+func distrustSuccesses(all []control.Evidence) {
+	for i := range all {
+		if e := &all[i]; e.State == control.StateUp {
+			e.State = control.StateUnverified
+			e.Basis = control.BasisChanging
+		}
+	}
 }
 
 // fill puts the assessment into a service's report. The verification follows from it: probes verify nothing that fails.

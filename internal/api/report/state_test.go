@@ -107,6 +107,15 @@ func TestOneSiteSpeaksOnlyForTheNodesThatItReaches(t *testing.T) {
 	}
 }
 
+func TestNodeThatHasStalledVouchesForNothing(t *testing.T) {
+	probes := cluster.Path{Nodes: []string{"a1"}, Service: cluster.ServiceVerified}
+	s, r := pair(config.Service{Ports: []int{443}}, cluster.ServiceState{}, cluster.ServiceState{Paths: []cluster.Path{probes}})
+	s.View.Certainty = cluster.Settling
+	if got := s.Assess(r).State; got != control.StateUnverified {
+		t.Errorf("the service is %s, want unverified", got)
+	}
+}
+
 func TestOutageGoesOnBetweenTwoAttempts(t *testing.T) {
 	conf := config.Service{Ports: []int{443, 8583}, UDPPorts: []int{53}}
 	for want, probes := range map[control.Delivery]cluster.Path{
