@@ -175,8 +175,14 @@ func (p *pair) steady(s control.Status) bool {
 		active = append(active, h.Node)
 	}
 	slices.Sort(active)
+	// Nothing verifies a UDP port before its first client, so only the probes count then.
+	awaitsDatagram := slices.ContainsFunc(web.Evidence, func(e control.Evidence) bool { return e.Basis == control.BasisNoDatagram })
+	verification := web.Verified
+	if awaitsDatagram {
+		verification = web.Paths.Verification()
+	}
 	// A SYN proxy's answers do not verify the ports.
-	verified := web.Verified == control.ServiceVerified || (p.synProxy != nil && web.Verified == control.RouteVerified)
+	verified := verification == control.ServiceVerified || (p.synProxy != nil && verification == control.RouteVerified)
 	redundant := strings.Join(active, "+") == p.initialNodes() && len(active)+web.Standbys == 2
 	unstable := slices.ContainsFunc(s.Neighbours, func(n control.Neighbour) bool { return !n.Failing.IsZero() })
 	return verified && redundant && !unstable && len(s.Alarms) == 0
