@@ -31,7 +31,8 @@ func TestPublishedServiceProbes(t *testing.T) {
 		return probed(pathprobe.Result{Nodes: a2, Service: pathprobe.ServiceResult{Lost: port80, Refused: port80, Confirmed: confirmed}})
 	}
 	unknown := path{Nodes: a2}
-	closed := path{Nodes: a2, Service: cluster.ServiceLost, Port: 80, LostPorts: []uint16{80}}
+	only80 := []uint16{80}
+	closed := path{Nodes: a2, Service: cluster.ServiceLost, Port: 80, LostPorts: only80, Unanswered: only80}
 	otherPort := func(w *world) {
 		saved := Paths{}
 		w.SavePaths(saved)
@@ -41,11 +42,11 @@ func TestPublishedServiceProbes(t *testing.T) {
 	check(t, published,
 		when("one VIP of two has a result", unknown, with(twoVIPs), reach("a2"), reflected("a2", 0)),
 		when("verified", path{Nodes: a2, Service: cluster.ServiceVerified}, connect("a2")),
-		when("only echo", path{Service: cluster.ServiceAnswers}, onlyEcho),
+		when("only echo", path{Service: cluster.ServiceAnswers, Unanswered: only80}, onlyEcho),
 		when("reflected", path{Reflected: true}, blip, reflected("a2", 0)),
 		when("a route from outside the cluster", path{}, blip, reflected("", -1)),
 		when("refused for now", unknown, refused(0)),
-		when("refused for good", path{Nodes: a2, Service: cluster.ServiceRefused, Port: 80}, refused(port80)),
+		when("refused for good", path{Nodes: a2, Service: cluster.ServiceRefused, Port: 80, Unanswered: only80}, refused(port80)),
 		when("a port that never worked", unknown, portClosed("a2")),
 		when("a port that did", closed, connect("a2"), portClosed("a2")),
 		when("… before a reload", closed, connect("a2"), with(""), portClosed("a2")),
@@ -82,6 +83,7 @@ func TestJudgementOfALoss(t *testing.T) {
 		p := published(w)
 		p.Confirmed = false
 		p.LostPorts = nil
+		p.Unanswered = nil
 		return p
 	}
 	check(t, judgement,
