@@ -107,15 +107,9 @@ func (c *Config) overloadFault(service strict.Path, s *Service, leaf Leaf) (faul
 	if o, ok := check.Options.(interface{ UnderLoad() (string, bool) }); ok {
 		limit, degrades = o.UnderLoad()
 	}
-	typ, _ := TypeOf(check.Type)
 	const separate = "move it to a check that the top-level key overload names"
 	local := c.allOnOwnHost(leaf.Targets)
 	degrades = degrades || check.WatchBacklog || (local && check.Latency != nil)
-	reconnects := local && check.connectsOverTCP() && !typ.Holds
-	// A server at its connection limit leaves new connections in its accept queue, where those of the check wait too.
-	waitsInQueue := reconnects && !check.WatchBacklog
-	// Or it accepts them and then turns them away, which a check that awaits an answer takes for a fault.
-	turnedAway := reconnects && !check.ConnectsOnly() && check.ConnectionLimit == 0 && !asksHAProxy(leaf)
 	switch {
 	case check.Type == "load":
 		return overloadFault{at: at, cause: "this check fails on a busy host", fix: separate}, true
@@ -123,6 +117,22 @@ func (c *Config) overloadFault(service strict.Path, s *Service, leaf Leaf) (faul
 		return overloadFault{at: at.With(limit), cause: "the check fails above this limit", fix: "remove it"}, true
 	case degrades && s.Degraded == "down":
 		return overloadFault{at: service.With("degraded"), cause: "a full server degrades check " + leaf.Name, fix: "set degraded: alarm"}, true
+	case local:
+		return connectionLimitFault(at, leaf)
+	}
+	return overloadFault{}, false
+}
+
+// connectionLimitFault reports whether a check of a server on the node's own host fails while that server is full, and why.
+func connectionLimitFault(at strict.Path, leaf Leaf) (fault overloadFault, fails bool) {
+	check := leaf.Check
+	typ, _ := TypeOf(check.Type)
+	reconnects := check.connectsOverTCP() && !typ.Holds
+	// A server at its connection limit leaves new connections in its accept queue, where those of the check wait too.
+	waitsInQueue := reconnects && !check.WatchBacklog
+	// Or it accepts them and then turns them away, which a check that awaits an answer takes for a fault.
+	turnedAway := reconnects && !check.ConnectsOnly() && check.ConnectionLimit == 0 && !asksHAProxy(leaf)
+	switch {
 	case waitsInQueue && check.Type == "haproxy":
 		return overloadFault{at: at, cause: "HAProxy does not serve its statistics page at its global maxconn", fix: "use its socket"}, true
 	case waitsInQueue:
@@ -134,7 +144,7 @@ func (c *Config) overloadFault(service strict.Path, s *Service, leaf Leaf) (faul
 	case turnedAway:
 		const cause = "a full nginx closes this check's connection or answers 500, as a broken server does"
 		return overloadFault{at: at, cause: cause, fix: "set connection_limit to the number of connections that the server can hold"}, true
-	case local && (check.Type == "capture" || check.Type == "tcp-diag"):
+	case check.Type == "capture" || check.Type == "tcp-diag":
 		const cause = "this check counts the clients that a full server turns away"
 		return overloadFault{at: at, cause: cause, fix: "watch the backends instead"}, true
 	}

@@ -73,7 +73,7 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 		set(boolValue(notReadyReason(snap) == ""))
 	e.histogram("decision_duration_seconds", "Time from an input to a decision.").add(snap.Pace.Decisions)
 	e.histogram("withdraw_duration_seconds", "Time from a verdict until no router has a route of the service.").add(snap.Pace.Withdraws)
-	e.clusterInfo(snap.Model.Config)
+	e.clusterInfo(snap)
 	e.alarms(st.Alarms)
 	e.redundancy(snap)
 	e.states(&st)

@@ -3,7 +3,7 @@ package web
 import (
 	"fmt"
 
-	"rhid/internal/config"
+	"rhid/internal/api/report"
 )
 
 // defaultGossipPort is the default of cluster.port.
@@ -12,17 +12,19 @@ const defaultGossipPort = 7946
 // clusterInfo exports the labels by which the alert rules tell clusters apart. The cluster's name is not enough, because
 // most clusters keep the default, so the ID also has the first node's address. With last_node the rules recognise a cluster
 // whose first node was removed. A single node leaves both empty, and the rules name it after its Prometheus target.
-func (e exposition) clusterInfo(cfg *config.Config) {
+func (e exposition) clusterInfo(s *report.Snapshot) {
 	info := e.gauge("cluster_info", "Identifies the cluster; the labels are empty for a single node. Always 1.", "cluster_id", "last_node")
-	if len(cfg.Nodes) < 2 {
+	nodes := len(s.Model.Config.Nodes)
+	if nodes < 2 {
 		info.set(1, "", "")
 		return
 	}
-	info.set(1, gossipID(cfg, 0), gossipID(cfg, len(cfg.Nodes)-1))
+	info.set(1, gossipID(s, 0), gossipID(s, nodes-1))
 }
 
 // gossipID names the node at an index of the configuration, as in rhid@10.1.0.11.
-func gossipID(cfg *config.Config, index int) string {
+func gossipID(s *report.Snapshot, index int) string {
+	cfg := s.Model.Config
 	id := fmt.Sprintf("%s@%s", cfg.Cluster.Name, cfg.Nodes[index].Address)
 	if cfg.Cluster.Port != defaultGossipPort {
 		id += fmt.Sprintf("#%d", cfg.Cluster.Port)

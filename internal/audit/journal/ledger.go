@@ -71,7 +71,15 @@ func (l *ledger) take(r *Record) {
 		l.noteAbsence(cause{at: r.Time, node: r.Subject, text: r.Subject + " " + r.Detail})
 	case r.Kind == "service" && r.What == "attempt failed": // the node has stepped down; only Subject names the service
 		l.noteFault(r.Subject, faultOf(services.CodeSteppedDown, r.Node, r.Time))
-	case r.Service == "":
+	case r.Service != "":
+		l.takeServiceRecord(r, own)
+	}
+	l.Timeline.take(r)
+}
+
+// takeServiceRecord applies a record about one service. own is the state of the node that has written it.
+func (l *ledger) takeServiceRecord(r *Record, own *run) {
+	switch {
 	case r.Kind == control.EventFailover:
 		l.trackFailover(r)
 	case r.Kind == "intent" && l.services[r.Service] != nil:
@@ -86,7 +94,6 @@ func (l *ledger) take(r *Record) {
 	case r.Kind == "route":
 		l.service(r.Service)
 	}
-	l.Timeline.take(r)
 }
 
 // noteAbsence notes the loss of a node as a fault of each service that it announces.

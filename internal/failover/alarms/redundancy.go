@@ -83,13 +83,7 @@ func (s *Service) TrackRedundancy(v *view.Service, plan *services.Decision, unde
 	s.failedSince = nil
 	for i := range plan.Candidates {
 		c := &plan.Candidates[i]
-		state := excused
-		if plan.Wanted > 0 {
-			state = availabilityOf(v, c, underMaintenance)
-		}
-		if state == unable && isReplica(v, plan, c) {
-			state = available
-		}
+		state := availabilityInPlan(v, plan, c, underMaintenance)
 		served = served || c.Chosen
 		failed := state == unable || state == unreachable
 		// Only the next attempt can show that an export works again. Until then the node is a standby, but keeps its alarm.
@@ -118,6 +112,18 @@ func (s *Service) TrackRedundancy(v *view.Service, plan *services.Decision, unde
 	current.StandbysExpected = max(current.Standbys, expected-plan.Wanted)
 	v.TrackSince(&current.LostSince, served && current.Standbys == 0 && current.StandbysExpected > 0)
 	s.Redundancy = current
+}
+
+// availabilityInPlan is availabilityOf, except that no node is missed while the plan wants none, and that a replica is available.
+func availabilityInPlan(v *view.Service, plan *services.Decision, c *services.Candidate, underMaintenance bool) availability {
+	if plan.Wanted == 0 {
+		return excused
+	}
+	state := availabilityOf(v, c, underMaintenance)
+	if state == unable && isReplica(v, plan, c) {
+		return available
+	}
+	return state
 }
 
 // startupEnd is when a node's proxy and router sessions are expected to be up.

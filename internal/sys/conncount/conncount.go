@@ -10,8 +10,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/vishvananda/netlink"
-
 	"rhid/internal/sys/probemark"
 	"rhid/internal/sys/sockets"
 )
@@ -31,7 +29,7 @@ const (
 	maxAddresses = 1 << 16
 
 	// openStates are the TCP states in which data may still be in transit.
-	openStates = sockets.Connected | sockets.Opening | 1<<netlink.TCP_LAST_ACK | 1<<netlink.TCP_CLOSING
+	openStates = sockets.Connected | sockets.Opening | sockets.Closing
 )
 
 // Counts is the result of one read of the kernel's tables. Its maps are shared, and must not be modified.

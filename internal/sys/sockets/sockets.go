@@ -22,6 +22,7 @@ const (
 	Listening   States = 1 << netlink.TCP_LISTEN
 	Bound       States = 1 << netlink.TCP_CLOSE
 	Opening     States = 1 << netlink.TCP_SYN_RECV
+	Closing     States = 1<<netlink.TCP_LAST_ACK | 1<<netlink.TCP_CLOSING
 	Closed      States = 1 << netlink.TCP_TIME_WAIT
 	CloseWait   States = 1 << netlink.TCP_CLOSE_WAIT
 	FinWait2    States = 1 << netlink.TCP_FIN_WAIT2

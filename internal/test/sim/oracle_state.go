@@ -20,13 +20,7 @@ func (v *VIP) judgeState() {
 	if v.reports.samples%int(time.Second/sampleInterval) != 0 || w.Drained[v.Service] {
 		return
 	}
-	for _, c := range v.clients {
-		if c.outage > 0 && c.waits() && w.showsInState(c) {
-			c.noticeable += time.Second
-		} else {
-			c.noticeable = 0
-		}
-	}
+	v.countNoticeableSecond()
 	allServed := !v.reports.servedSince.IsZero()
 	if allServed && v.reports.samples%int(restingInterval/sampleInterval) != 0 {
 		return
@@ -50,6 +44,17 @@ func (v *VIP) judgeState() {
 			c := v.clients[served]
 			exception := w.excuseState(h, c.isListed() && c.isSeenServed())
 			w.record(FalseDown, exception, "%s has been served for %s, and %s reports the service as down: %s", c, c.uptime, h, a.Summary)
+		}
+	}
+}
+
+// countNoticeableSecond adds a second to the time for which a node could have known of each client's outage.
+func (v *VIP) countNoticeableSecond() {
+	for _, c := range v.clients {
+		if c.outage > 0 && c.waits() && v.w.showsInState(c) {
+			c.noticeable += time.Second
+		} else {
+			c.noticeable = 0
 		}
 	}
 }

@@ -157,7 +157,18 @@ func (v *VIP) addEstablished(count clientwatch.Established, h *Host, port uint16
 	return count
 }
 
+// countClients fills the report of a port with what a host has seen of its clients.
 func (v *VIP) countClients(h *Host, number uint16, port *clientwatch.PortReport) {
+	v.countAttempts(h, number, port)
+	v.countConnections(h, number, port)
+	if v.w.SYNFlood && v.captures[h.index].packets {
+		port.Failed += floodRate
+	}
+	isConnected := func(c *client) bool { return c.port == number && c.connection == h }
+	port.Connected = port.Failed+port.Refused > 0 && !v.w.isUDP(number) && slices.ContainsFunc(v.clients, isConnected)
+}
+
+func (v *VIP) countAttempts(h *Host, number uint16, port *clientwatch.PortReport) {
 	now := v.w.Now()
 	for _, a := range v.captures[h.index].attempts {
 		switch {
@@ -181,6 +192,10 @@ func (v *VIP) countClients(h *Host, number uint16, port *clientwatch.PortReport)
 			}
 		}
 	}
+}
+
+func (v *VIP) countConnections(h *Host, number uint16, port *clientwatch.PortReport) {
+	now := v.w.Now()
 	for _, c := range v.clients {
 		switch {
 		case c.port != number || c.connection == nil:
@@ -194,11 +209,6 @@ func (v *VIP) countClients(h *Host, number uint16, port *clientwatch.PortReport)
 			port.Working++
 		}
 	}
-	if v.w.SYNFlood && v.captures[h.index].packets {
-		port.Failed += floodRate
-	}
-	isConnected := func(c *client) bool { return c.port == number && c.connection == h }
-	port.Connected = port.Failed+port.Refused > 0 && !v.w.isUDP(number) && slices.ContainsFunc(v.clients, isConnected)
 }
 
 // floodRate is how many spoofed SYNs a flood brings to each port in a report.

@@ -12,7 +12,9 @@ import (
 	"rhid/internal/test/lab"
 )
 
-func quickFailback() design { return design{serviceKeys: []string{"failback: {mode: auto, delay: 1s}"}} }
+func quickFailback() design {
+	return design{serviceKeys: []string{"failback: {mode: auto, delay: 1s}"}}
+}
 
 // wantCommand runs a rhid command, and checks its exit status and that its output matches a pattern.
 func (p *pair) wantCommand(n *lab.Node, command, status, pattern string) {

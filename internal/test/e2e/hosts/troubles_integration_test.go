@@ -191,7 +191,9 @@ for line in open(f"/proc/{pid}/maps"):
 	}
 	for _, m := range mappings {
 		var size, resident int
-		fmt.Sscan(m[1]+" "+m[2], &size, &resident)
+		if _, err := fmt.Sscan(m[1]+" "+m[2], &size, &resident); err != nil {
+			t.Fatal(err)
+		}
 		absent += size - resident
 	}
 	return absent
