@@ -229,6 +229,7 @@ func TestDecisions(t *testing.T) {
 	other := clientwatch.Port{}
 	noPorts := &config.Service{VIPs: service.VIPs}
 	goes := Decision{Failed: service.VIPs}
+	drops := Decision{Failed: service.VIPs, Dropped: true}
 	stays := Decision{Stays: true, Serves: true}
 	for name, tt := range map[string]struct {
 		conf        *config.Service
@@ -238,15 +239,15 @@ func TestDecisions(t *testing.T) {
 		change      func(*Situation)
 		want        Decision
 	}{
-		"failing":                   {service, tcp, counts{Failed: 1}, true, nil, goes},
-		"failing, and no suspicion": {service, tcp, counts{Failed: 1}, true, func(s *Situation) { s.Suspected = nil }, goes},
+		"failing":                   {service, tcp, counts{Failed: 1}, true, nil, drops},
+		"failing, and no suspicion": {service, tcp, counts{Failed: 1}, true, func(s *Situation) { s.Suspected = nil }, drops},
 		"failing UDP":               {service, udp, counts{Failed: 1}, true, func(s *Situation) { s.Losses[0].Ports = []uint16{443} }, goes},
 		"an unconfirmed loss":       {service, tcp, counts{Failed: 1}, true, func(s *Situation) { s.Losses[0].Confirmed = false }, Decision{}},
 		"a new route":               {service, tcp, counts{Failed: 1}, true, func(s *Situation) { s.Settled = false }, Decision{}},
 		"a flood at a working port": {service, tcp, counts{Failed: 999}, true, func(s *Situation) { s.Losses[0].Ports = []uint16{443} }, stays},
 		"an unlisted port fails":    {service, other, counts{Failed: 1}, true, nil, stays},
 		"an unlisted port is used":  {service, other, counts{Completed: 1}, false, nil, stays},
-		"no ports, and failing":     {noPorts, other, counts{Failed: 1}, true, nil, goes},
+		"no ports, and failing":     {noPorts, other, counts{Failed: 1}, true, nil, drops},
 		"no ports, and a scan":      {noPorts, other, counts{Refused: 1}, true, nil, stays},
 		"served":                    {service, tcp, counts{Completed: 1}, false, nil, Decision{Stays: true, Serves: true, Proven: true}},
 		"nothing to lose":           {service, tcp, counts{}, false, nil, Decision{}},
