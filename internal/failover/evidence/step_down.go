@@ -176,6 +176,7 @@ func (s *Service) addPeers(e *recovery.Evidence) {
 		switch {
 		case peer.Liveness != cluster.Alive:
 			e.Unheard = e.Unheard || peer.Liveness != cluster.Left
+			e.UnheardRuns = e.UnheardRuns || s.net.ProbesOf(peer.Name).RunsUnheard()
 		case !s.view.SameScope(peer):
 			e.OtherScope = e.OtherScope || routeMayWork
 		default:

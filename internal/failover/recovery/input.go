@@ -106,6 +106,8 @@ type Evidence struct {
 	Peers []Peer
 	// Unheard means that the gossip of some candidate is lost, so that node may announce without this node's knowledge.
 	Unheard bool
+	// UnheardRuns means that such a candidate still answers through the routers. Otherwise it may simply be off.
+	UnheardRuns bool
 	// OtherScope means that the service has scope: site, and that the routers have a path to another
 	// site's announcing node, which has not failed.
 	OtherScope bool

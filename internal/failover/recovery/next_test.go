@@ -218,7 +218,10 @@ func TestFirstChange(t *testing.T) {
 	}
 	second := func(in *Input) { in.Place = 1 }
 	delivered := func(in *Input) { in.Delivered = true }
-	unheard := func(in *Input) { in.Unheard = true }
+	unheard := func(in *Input) {
+		in.Unheard = true
+		in.UnheardRuns = true
+	}
 	triedNeighbour := func(p Peer) change {
 		p.Tried = true
 		p.MayBackUp = true
@@ -274,6 +277,9 @@ func TestFirstChange(t *testing.T) {
 		},
 		"a later round moves no served client": {states["D"].with(inRound(1)), input(onlyOthers), result{"back up", 0}},
 		"a partition's sides uncover in turn":  {states["L"], input(nobody, unheard, second), result{"uncover", 2 * lossTime}},
+		"… later if the other may be off": {
+			states["L"], input(nobody, func(in *Input) { in.Unheard = true }), result{"uncover", 5 * time.Second},
+		},
 		"… unless connections work": {
 			states["L"], input(nobody, unheard, func(in *Input) { in.Connections = true }), result{},
 		},

@@ -28,10 +28,11 @@ func (t *transition) mayUncover() bool {
 // The unheard node may announce a route that works. So the round ends with an attempt in which nobody announces, once
 // every peer has been tried, nobody is served, and no established connection works here. The last resort first waits
 // twice loss_time for each place in the takeover order, so that the sides of a partition withdraw at different times.
+// If no packet has arrived and the unheard node gives no sign of life, it waits ClientRetry (5 s) more, for a quiet client.
 //
 // Without this rule, a dead last resort would draw the clients for as long as the gossip is lost.
 //
-// Script: black-hole-in-partition.
+// Scripts: black-hole-in-partition, last-route-awaits-quiet-client.
 func (t *transition) mayHideUnheardNode() bool {
 	in := t.in
 	failsAsLastResort := in.Role == Active && in.Fault.exists() && t.Attempt.Tried
@@ -39,7 +40,11 @@ func (t *transition) mayHideUnheardNode() bool {
 	if !in.Unheard || !failsAsLastResort || !nothingToLose || t.anyPeer(t.awaitsAttempt) {
 		return false
 	}
-	return t.clock.Elapsed(t.seen.roundAt, t.delayByPlace())
+	wait := t.delayByPlace()
+	if !in.Fault.Arrived && !in.UnheardRuns {
+		wait += timing.ClientRetry
+	}
+	return t.clock.Elapsed(t.seen.roundAt, wait)
 }
 
 func (t *transition) beginUncovering() {
