@@ -33,6 +33,8 @@ type Situation struct {
 	Returned bool
 	// SharesFlows means that the routers spread the traffic over this node and others, so a loss is not known to be here.
 	SharesFlows bool
+	// BesideBackup means that a peer's backup route draws some of the clients, whose connections may linger here.
+	BesideBackup bool
 	// ClosedEverywhere has the ports that no other node listens on either.
 	ClosedEverywhere []uint16
 }

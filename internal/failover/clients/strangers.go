@@ -80,7 +80,7 @@ func (w *Watch) trackLosses(in *Situation, now time.Time) {
 			case p.loss.since.IsZero():
 				p.beginLoss(portLoss{
 					since: now, knownFilter: trustsFilter && loss.Filter.concerns(key), searching: in.Searching,
-					followedService: in.Searching && !in.Returned && !in.Settled, sharesFlows: in.SharesFlows,
+					followedService: in.Searching && !in.Returned && !in.Settled, sharesFlows: in.SharesFlows || in.BesideBackup,
 				})
 			}
 			if in.TerminalsMoved && loss.Ports != nil && !p.loss.since.IsZero() {
@@ -126,7 +126,7 @@ func (v *vip) recordBusyPorts(now time.Time) {
 // Without this rule, a scanner or one branch's fault would move a service behind a filter, and reset every terminal.
 //
 // Scripts: strangers-behind-filter, way-back-lost, stream-stops-behind-filter, strangers-after-failover, new-loss-behind-filter,
-// terminals-are-awaited-once.
+// terminals-are-awaited-once, few-clients-beside-backup.
 func (w *Watch) discountStrangers(v *vip, key clientwatch.Port, now time.Time) bool {
 	p := v.ports[key]
 	if p.loss.since.IsZero() {

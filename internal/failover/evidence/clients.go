@@ -47,8 +47,19 @@ func (s *Service) ForClients(own *Own, suspected []netip.Prefix) (in clients.Sit
 	in.TerminalsMoved = !own.SteppedDown && s.onlyNewConnectionsFailed()
 	in.WasFiltered = s.wasFiltered()
 	in.SharesFlows = j.sharesFlows() && j.drawsFlows()
+	in.BesideBackup = s.anyPeerBacksUp()
 	in.ClosedEverywhere = s.closedEverywhere()
 	return in
+}
+
+// anyPeerBacksUp reports that a peer has exported a backup route.
+func (s *Service) anyPeerBacksUp() bool {
+	for peer := range s.view.Node.LivePeers {
+		if state := peer.Service(s.view.Name); state.IsExported() && state.Handover == cluster.HandoverBackup {
+			return true
+		}
+	}
+	return false
 }
 
 // onlyNewConnectionsFailed reports that some peer's attempt has failed in the first round of this outage, and every such attempt for
