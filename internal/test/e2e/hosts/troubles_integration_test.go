@@ -146,7 +146,8 @@ func TestFirewallThatStaysClosedIsLeft(t *testing.T) {
 	p.lb1.Must("nft", "table inet filter { chain input { type filter hook input priority 0; ct state established accept; }; }")
 	p.startWithBFD()
 	p.wantNoMove(f, func() { shell(p.lb1, passOnlyEstablished+"; sleep 6; nft delete table inet reload") })
-	p.wantNoAlarm()
+	// So long a reload raises "blind", and the peer hears of its end a few seconds later.
+	p.WaitFor("the end of the alarms", patience, func() bool { return len(p.status(p.lb1).Alarms)+len(p.status(p.lb2).Alarms) == 0 })
 
 	began := time.Now()
 	shell(p.lb1, passOnlyEstablished)
@@ -204,12 +205,13 @@ func TestReclaimMovesNothing(t *testing.T) {
 	f := ipv4Lab()
 	p := prepareFromInit(t, f, privateCopy(t))
 	p.startWithBFD()
-	server := p.lb1.Start("rhid-dns", "rhid", "dns")
 	p.wantNoMove(f, func() {
-		p.WaitFor("the DNS server's lock", patience, func() bool { return pageOut(t, server.Pid()) == 0 })
 		if absent := pageOut(t, p.daemons["lb1"].Pid()); absent > 0 {
 			t.Errorf("%d KiB of the daemon must be read from the disk", absent)
 		}
+		// The server comes second: paging it out before its lock can unmap pages that it shares with the daemon.
+		server := p.lb1.Start("rhid-dns", "rhid", "dns")
+		p.WaitFor("the DNS server's lock", patience, func() bool { return pageOut(t, server.Pid()) == 0 })
 	})
 	if d := p.doctor(p.lb1); slices.ContainsFunc(d.Findings, func(f control.Finding) bool { return f.Code == "memory-lock" }) {
 		t.Errorf("doctor reports %+v", d.Findings)
