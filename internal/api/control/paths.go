@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"rhid/cluster"
 	"rhid/services"
 )
 
@@ -126,7 +125,6 @@ type Clients struct {
 	Stalled   int     `json:"stalled"`
 }
 
-// IsOutage reports that the node's new clients are not served.
-func (c Clients) IsOutage() bool {
-	return cluster.ClientEvidence{Verdict: cluster.ClientVerdict(c.Verdict)}.IsOutage()
-}
+// IsOutage reports that the node's new clients are not served. It agrees with cluster.ClientEvidence.IsOutage,
+// which this package cannot import, because the journal and notifications must not depend on gossip.
+func (c Clients) IsOutage() bool { return c.Verdict == "failing" || c.Verdict == "overloaded" }

@@ -91,3 +91,14 @@ func TestSteppedDownAlarmKeepsTheWholeEvidence(t *testing.T) {
 		t.Errorf("%q, want %q", got, want)
 	}
 }
+
+func TestGossipAndJSONAgreeOnWhatAnOutageIs(t *testing.T) {
+	for _, verdict := range []cluster.ClientVerdict{
+		cluster.ClientsServed, cluster.ClientsFailing, cluster.ClientsOverloaded, cluster.ClientsUnknown, cluster.ClientsCutOff,
+	} {
+		inGossip := cluster.ClientEvidence{Verdict: verdict}.IsOutage()
+		if inJSON := (control.Clients{Verdict: string(verdict)}).IsOutage(); inJSON != inGossip {
+			t.Errorf("%s: an outage in JSON: %t, in gossip: %t", verdict, inJSON, inGossip)
+		}
+	}
+}

@@ -103,6 +103,11 @@ func TestJSONStructs(t *testing.T) {
 // same package and type name, then the same type name, so that after a move an unrelated struct
 // with more fields cannot hide a loss. A renamed struct may be any.
 func successors(released string, current map[string]facts) (found []facts) {
+	// These structs have a new name, and an unrelated one has their old name.
+	renamed := map[string]string{"notify.alarm": "notify.trackedAlarm"}
+	if name, ok := renamed[path.Base(released)]; ok {
+		released = name
+	}
 	for _, suffix := range []string{released, "/" + path.Base(released), path.Ext(released), ""} {
 		for name, fields := range current {
 			if strings.HasSuffix(strings.ToLower(name), strings.ToLower(suffix)) { // a move may export it
