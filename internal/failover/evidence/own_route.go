@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
+
+	"rhid/services"
 )
 
 // This file collects what the network shows about this node's own route, for package export.
@@ -40,11 +42,15 @@ func (s *Service) OwnRoute(doubted bool) (own OwnRoute) {
 //
 // It is believed while the peer's own routes arrive here. If neither sees the other's routes, either
 // may be the one that is filtered, and neither may withdraw. With OSPF, a peer says so only if the path probes of every node prove it.
+// The route then stays under an automatic fail-back, because each later attempt to use it would interrupt the clients again.
 //
 // Without this rule, a node without path probes or BMP could not learn that its router filters it, and would raise no alarm.
 //
 // Scripts: refusal-seen-by-peer, ospf-filter-awaits-failback.
 func (s *Service) missedByPeer() string {
+	if !s.usesBGP() && s.view.Model.Rules.Failback == services.FailbackAuto {
+		return ""
+	}
 	for peer := range s.view.Node.LivePeers {
 		if !slices.Contains(peer.Service(s.view.Name).Misses, s.self()) {
 			continue
