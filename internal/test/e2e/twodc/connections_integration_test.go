@@ -172,7 +172,7 @@ func testPlannedMovesKeepConnections(d *dc) {
 		d.t.Errorf("--wait-connections succeeded with connections open:\n%s", out)
 	}
 	d.waitOutput("a1", httpGet("/metrics"), `rhid_service_connections_retained{service="atm"} 1000`)
-	d.waitOutput("b2", httpGet("/"), "connections retained on a1: 10")
+	d.waitOutput("b2", httpGet("/"), "retained connections: 10")
 	later := d.startATMs(50, 10) // at a2, so that the chain has two hops
 	abandoned := d.dialATM()
 
