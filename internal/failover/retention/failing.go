@@ -99,8 +99,15 @@ func (h portHealth) isFailing(now time.Time) bool { return now.Sub(h.failedAt) <
 
 // updateFailing selects the failing ports to publish. An elected node publishes none, because its clients come directly.
 func (s *Service) updateFailing(plan *services.Decision) {
+	elected := plan.Verdict == services.Announce
+	if elected && !s.elected {
+		// The failures concerned earlier connections. The watch does not run while the probes pass, so nothing else would
+		// end them, and the next drain would reset the connections that have been opened since.
+		clear(s.ports)
+	}
+	s.elected = elected
 	var failing []cluster.FailingPort
-	if s.role.IsMember() && plan.Verdict != services.Announce {
+	if s.role.IsMember() && !elected {
 		for key, health := range s.ports {
 			if s.view.Within(health.failedAt, skipTime) {
 				failing = append(failing, key)

@@ -79,6 +79,17 @@ func TestFailureBeforeTheWithdrawalIsPublishedWithIt(t *testing.T) {
 	})
 }
 
+func TestFailureIsForgottenWhenTheNodeIsElectedAgain(t *testing.T) {
+	f := newRetaining(6)
+	f.watch(portReport{Stalled: 6}, time.Second)
+	expect(t, "after the black hole", f.failingPorts(), []uint16{443})
+
+	f.in.Plan.Verdict = services.Announce
+	f.adjust(announce.Announce)
+	f.in.Plan.Verdict = services.Withdraw
+	expect(t, "at a drain soon after the fail-back", f.failingPorts(), nil)
+}
+
 func TestFailingPortIsTriedAgain(t *testing.T) {
 	f := newRetaining(6)
 	stalled := portReport{Stalled: 6}

@@ -36,6 +36,7 @@ type Service struct {
 
 	ports   map[cluster.FailingPort]portHealth // only those with a sign of trouble
 	failing []cluster.FailingPort              // this node's, as they are published
+	elected bool                               // the last election has chosen this node
 	skips   Skips                              // from the failing ports of the peers
 
 	publishedCount int
