@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -92,9 +93,12 @@ func TestAdviceFollowsTheCause(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := newHost(t, "a", config.Notify{})
 		b := newHost(t, "b", config.Notify{})
+		var mu sync.Mutex // A timer wakes the senders, which orders nothing for the race detector.
 		var got []string
 		for _, h := range []*peer{a, b} {
 			h.send = func(_ context.Context, m Message) (int, error) {
+				mu.Lock()
+				defer mu.Unlock()
 				got = append(got, m.Text())
 				return len(m.Alerts), nil
 			}
@@ -108,6 +112,8 @@ func TestAdviceFollowsTheCause(t *testing.T) {
 		want := func(when, verb string, cause alarm.Cause) {
 			t.Helper()
 			copies(a, b)
+			mu.Lock()
+			defer mu.Unlock()
 			var lines []string
 			if verb != "" {
 				lines = []string{fmt.Sprintf("warning: forwarding b %s at a: %s%s", verb, cause, adviceOf(control.AlarmForwarding, cause))}
