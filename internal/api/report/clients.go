@@ -9,6 +9,7 @@ import (
 	"rhid/cluster"
 	"rhid/internal/alarm"
 	"rhid/internal/api/control"
+	"rhid/internal/failover/delivery"
 	"rhid/services"
 )
 
@@ -27,17 +28,17 @@ func (s *Snapshot) clients(r *Service) (all []control.Clients) {
 
 // clientAlarms returns the alarms about a node's failing clients. They are raised whether or not a move can help.
 // If every other node has failed too, they blame no single node.
-func clientAlarms(r *Service, w *witness, all []witness) (alarms []control.Alarm) {
+func clientAlarms(r *Service, w *delivery.Witness, all []delivery.Witness) (alarms []control.Alarm) {
 	add := func(code string, verdict cluster.ClientVerdict) {
-		seen, cause := w.describeClients(verdict)
+		seen, cause := describeClients(w, verdict)
 		if seen == nil {
 			return
 		}
-		a := alarmAt(r, w.name, code, r.ClientsSince, "at "+w.name+", "+strings.Join(seen, "; and ")+describeCause(cause, "; "))
+		a := alarmAt(r, w.Name, code, r.ClientsSince, "at "+w.Name+", "+strings.Join(seen, "; and ")+describeCause(cause, "; "))
 		if others := failedAlike(r, w, all); others != nil && verdict == cluster.ClientsFailing {
 			const format = "it has failed on every node, so look for a common cause; now %s; rhid failback tries the nodes again"
 			a = r.Alarm(code, r.ClientsSince, fmt.Sprintf(format, a.Detail))
-			a.InvolvedNodes = slices.Sorted(slices.Values(append(others, w.name)))
+			a.InvolvedNodes = slices.Sorted(slices.Values(append(others, w.Name)))
 		}
 		a.Cause = cause
 		alarms = append(alarms, a)
@@ -49,18 +50,18 @@ func clientAlarms(r *Service, w *witness, all []witness) (alarms []control.Alarm
 
 // describeClients returns the counts of each port that has a verdict at the node, and the first cause that a spot check shows.
 // Where the failover rules and a spot check agree, it gives the rules' counts, which are renewed.
-func (w *witness) describeClients(verdict cluster.ClientVerdict) (seen []string, cause alarm.Cause) {
-	for _, e := range w.state.Clients {
+func describeClients(w *delivery.Witness, verdict cluster.ClientVerdict) (seen []string, cause alarm.Cause) {
+	for _, e := range w.State.Clients {
 		if e.Verdict == verdict {
 			seen = append(seen, fmt.Sprintf("%s, %s", e.VIP, e))
 		}
 	}
-	for _, check := range w.state.SpotChecks {
+	for _, check := range w.State.SpotChecks {
 		if check.Verdict != verdict {
 			continue
 		}
 		cause = cmp.Or(cause, alarm.Cause(check.Symptom))
-		if w.watchVerdict(port{vip: check.VIP, number: check.Port, udp: check.UDP}).Verdict != verdict {
+		if w.WatchVerdict(&check) != verdict {
 			seen = append(seen, fmt.Sprintf("%s, %s", check.VIP, check.ClientEvidence))
 		}
 	}
@@ -69,17 +70,17 @@ func (w *witness) describeClients(verdict cluster.ClientVerdict) (seen []string,
 
 // failedAlike returns the other live nodes of the service's order, if each of them has stepped down, lacks a listener or
 // sees its clients fail. It returns nil otherwise.
-func failedAlike(r *Service, failing *witness, all []witness) (others []string) {
+func failedAlike(r *Service, failing *delivery.Witness, all []delivery.Witness) (others []string) {
 	for i := range all {
 		w := &all[i]
-		if w.name == failing.name || !slices.Contains(r.Model.Conf.Order, w.name) {
+		if w.Name == failing.Name || !slices.Contains(r.Model.Conf.Order, w.Name) {
 			continue
 		}
-		hasGivenUp := w.state.Code == services.CodeSteppedDown || w.state.Code == services.CodeNoListener
-		if seen, _ := w.describeClients(cluster.ClientsFailing); !hasGivenUp && seen == nil {
+		hasGivenUp := w.State.Code == services.CodeSteppedDown || w.State.Code == services.CodeNoListener
+		if seen, _ := describeClients(w, cluster.ClientsFailing); !hasGivenUp && seen == nil {
 			return nil
 		}
-		others = append(others, w.name)
+		others = append(others, w.Name)
 	}
 	return others
 }

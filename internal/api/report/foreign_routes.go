@@ -47,7 +47,7 @@ func (s *Snapshot) leadsToPeer(vip netip.Prefix) bool {
 	if i < 0 {
 		return false
 	}
-	path := s.pathFrom(s.Model.Self.Site, s.Services[i].Model, vip)
+	path := s.reports(&s.Services[i]).PathFrom(s.Model.Self.Site, vip)
 	isPeer := func(h control.Holder) bool { return h.Node != s.Model.Self.Name }
 	return path.State == control.PathReached && slices.ContainsFunc(s.holders(&s.Services[i]), isPeer)
 }

@@ -11,6 +11,7 @@ import (
 	"rhid/cluster"
 	"rhid/internal/alarm"
 	"rhid/internal/api/control"
+	"rhid/internal/failover/delivery"
 	"rhid/internal/failover/timing"
 	"rhid/services"
 )
@@ -19,11 +20,11 @@ import (
 func (s *Snapshot) pathAlarms(r *Service) []control.Alarm {
 	var alarms []control.Alarm
 	backedUp := false
-	witnesses := s.witnesses(r)
+	witnesses := s.reports(r).Live
 	for i := range witnesses {
 		n := &witnesses[i]
-		state := &n.state
-		alarms = append(alarms, failedMoveAlarms(r, n.name, state)...)
+		state := &n.State
+		alarms = append(alarms, failedMoveAlarms(r, n.Name, state)...)
 		for _, a := range clientAlarms(r, n, witnesses) {
 			if !slices.ContainsFunc(alarms, func(other control.Alarm) bool { return other.ID() == a.ID() }) {
 				alarms = append(alarms, a)
@@ -31,11 +32,11 @@ func (s *Snapshot) pathAlarms(r *Service) []control.Alarm {
 		}
 		switch {
 		case state.Handover == cluster.HandoverBlocked:
-			detail := n.name + " keeps its route: " + state.HandoverDetail
-			alarms = append(alarms, alarmAt(r, n.name, control.AlarmHandoverBlocked, state.HandoverSince, detail))
+			detail := n.Name + " keeps its route: " + state.HandoverDetail
+			alarms = append(alarms, alarmAt(r, n.Name, control.AlarmHandoverBlocked, state.HandoverSince, detail))
 		case state.Backup && state.Handover != cluster.HandoverColdStartBackup && !backedUp:
 			backedUp = true
-			alarms = append(alarms, backupAlarm(r, n.name, state)...)
+			alarms = append(alarms, backupAlarm(r, n.Name, state)...)
 		}
 	}
 	return append(alarms, s.probeAlarms(r)...)
@@ -71,7 +72,7 @@ func failedMoveAlarms(r *Service, node string, state *cluster.ServiceState) (ala
 // probeAlarms names, for each kind of failing probe, the first such VIP of each node.
 func (s *Snapshot) probeAlarms(r *Service) []control.Alarm {
 	evidence := s.portEvidence(r, s.Paths(r))
-	isOverruled := clientsOverruleProbes(evidence)
+	isOverruled := delivery.ClientsOverruleProbes(evidence)
 	var alarms []control.Alarm
 	if !isOverruled {
 		alarms = s.unreachableAlarms(r, evidence)
@@ -117,14 +118,6 @@ func (s *Snapshot) probeAlarm(r *Service, code string, since time.Time, detail s
 
 func isUnreachable(p cluster.Path) bool { return p.Unreachable && !p.SoleObserver }
 
-// clientsOverruleProbes reports that clients are seen to be served, and that no port fails in any site.
-func clientsOverruleProbes(evidence []control.Evidence) bool {
-	isServed := func(e control.Evidence) bool {
-		return e.Basis == control.BasisClients || e.Basis == control.BasisDatagrams
-	}
-	return slices.ContainsFunc(evidence, isServed) && !slices.ContainsFunc(evidence, func(e control.Evidence) bool { return e.Fails() })
-}
-
 // unreachableAlarms returns the alarm vip-unreachable, if probes that used to pass are lost and no client explains that.
 func (s *Snapshot) unreachableAlarms(r *Service, evidence []control.Evidence) []control.Alarm {
 	alarms := s.probeAlarm(r, control.AlarmUnreachable, r.Unreachable, "announced, but probes get no answer: ", isUnreachable)
@@ -155,7 +148,7 @@ func (s *Snapshot) unreachableAlarms(r *Service, evidence []control.Evidence) []
 // nothingArrives reports that some node sees neither probes nor clients arrive at a port.
 func (s *Snapshot) nothingArrives(r *Service) bool {
 	isCutOff := func(c cluster.SpotCheck) bool { return c.Verdict == cluster.ClientsCutOff }
-	return slices.ContainsFunc(s.witnesses(r), func(w witness) bool { return slices.ContainsFunc(w.state.SpotChecks, isCutOff) })
+	return slices.ContainsFunc(s.reports(r).Live, func(w delivery.Witness) bool { return slices.ContainsFunc(w.State.SpotChecks, isCutOff) })
 }
 
 // failsOnlyAtPorts reports that the unanswered probes are all service probes. The VIP's route is then not the cause.

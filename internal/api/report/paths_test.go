@@ -57,7 +57,7 @@ func TestPathFromSite(t *testing.T) {
 		s := Snapshot{View: &cluster.View{Nodes: tt.nodes}}
 		tt.want.VIP = vip
 		tt.want.Site = "a"
-		if diff := cmp.Diff(tt.want, s.pathFrom("a", atm("1", 100), vip), cmpopts.EquateComparable(vip)); diff != "" {
+		if diff := cmp.Diff(tt.want, s.reports(&Service{Model: atm("1", 100)}).PathFrom("a", vip), cmpopts.EquateComparable(vip)); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", name, diff)
 		}
 	}
@@ -93,7 +93,7 @@ func TestServiceIsVerifiedOnlyAtANodeThatIsKnownToBeHealthy(t *testing.T) {
 	} {
 		observer := cluster.ServiceState{Paths: []cluster.Path{{VIP: vip, Nodes: tt.reached, Service: cluster.ServiceVerified}}}
 		s := Snapshot{View: &cluster.View{Nodes: append(tt.others, node("a3", cluster.Alive, observer))}}
-		if got := s.pathFrom("a", atm("1", 100), vip).ServiceVerified; got != tt.want {
+		if got := s.reports(&Service{Model: atm("1", 100)}).PathFrom("a", vip).ServiceVerified; got != tt.want {
 			t.Errorf("%s: verified is %t", name, got)
 		}
 	}
@@ -124,7 +124,7 @@ func TestActiveNodesVerifyOnlyEachOther(t *testing.T) {
 		"the second is unheard":       {nodes{active("a1", cluster.Alive, verified), active("a2", cluster.Dead, verified)}, 0, false},
 	} {
 		s := Snapshot{View: &cluster.View{Nodes: tt.nodes}}
-		if got := s.pathFrom("a", atm("2", tt.metricStep), vip).ServiceVerified; got != tt.want {
+		if got := s.reports(&Service{Model: atm("2", tt.metricStep)}).PathFrom("a", vip).ServiceVerified; got != tt.want {
 			t.Errorf("%s: verified is %t", name, got)
 		}
 	}

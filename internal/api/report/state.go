@@ -10,6 +10,7 @@ import (
 	"rhid/announce/bgp"
 	"rhid/cluster"
 	"rhid/internal/api/control"
+	"rhid/internal/failover/delivery"
 	"rhid/internal/failover/timing"
 	"rhid/internal/sys/prose"
 	"rhid/services"
@@ -79,11 +80,11 @@ func (s *Snapshot) assess(r *Service, paths control.Paths, holders []control.Hol
 	if s.View != nil && s.View.Certainty == cluster.Settling {
 		distrustSuccesses(evidence)
 	}
-	delivery, decisive := sumUp(evidence)
-	a := Assessment{Delivery: delivery, Evidence: evidence}
-	switch delivery {
+	delivered, decisive := delivery.SumUp(evidence)
+	a := Assessment{Delivery: delivered, Evidence: evidence}
+	switch delivered {
 	case control.DeliveryFailed, control.DeliveryPartial:
-		a.State = downIf(delivery == control.DeliveryFailed)
+		a.State = delivery.DownIf(delivered == control.DeliveryFailed)
 		a.Summary = summarise(decisive)
 		a.FailingSince = s.failingSince(r)
 	case control.DeliveryUnverified:
@@ -168,56 +169,12 @@ func unroutedEvidence(r *Service) (control.ServiceState, control.Basis) {
 	}
 }
 
-// sumUp returns the delivery of a service, and the entry that explains it best unless the service is served.
-//
-// Any failure counts, and the service has failed as a whole if nothing shows that any client is served. Without a failure,
-// each port of each VIP needs evidence from one site. One is enough, because another may have no live node to probe from.
-// It is not enough while another site is losing its probes, or is routed to a node at which nothing shows the port to work.
-func sumUp(all []control.Evidence) (control.Delivery, *control.Evidence) {
-	var failure, missing *control.Evidence
-	anyWorks := false
-	shown := map[port][]string{} // the nodes at which each port works
-	for i := range all {
-		e := &all[i]
-		if e.State == control.StateUp || e.State == control.StateDegraded {
-			anyWorks = true
-			shown[portOf(e)] = append(shown[portOf(e)], e.Nodes...)
-		}
-		if e.Fails() && (failure == nil || (failure.Nodes == nil && e.Nodes != nil)) {
-			failure = e
-		}
-	}
-	for i := range all {
-		e := &all[i]
-		nodes, isShown := shown[portOf(e)]
-		leadsElsewhere := slices.ContainsFunc(e.Nodes, func(node string) bool { return !slices.Contains(nodes, node) })
-		lacksEvidence := !isShown || leadsElsewhere || e.Basis == control.BasisUnconfirmedLoss
-		if lacksEvidence && (missing == nil || missing.Basis == control.BasisNoProber) {
-			missing = e
-		}
-	}
-	switch {
-	case failure != nil && anyWorks:
-		return control.DeliveryPartial, failure
-	case failure != nil:
-		return control.DeliveryFailed, failure
-	case missing != nil:
-		return control.DeliveryUnverified, missing
-	default:
-		return control.DeliveryServed, nil
-	}
-}
-
-func portOf(e *control.Evidence) port {
-	return port{vip: e.VIP, number: uint16(e.Port), udp: e.UDP} //nolint:gosec // it was a uint16
-}
-
 // failingSince returns the earliest sign of a service's present failure.
 func (s *Snapshot) failingSince(r *Service) time.Time {
 	since := timing.Earliest(r.Unreachable, timing.Earliest(r.ClientsSince, r.RefusedSince))
 	if !r.ClientsSince.IsZero() { // A spot check says for how long the clients had failed when it found them failing.
-		for _, w := range s.witnesses(r) {
-			for _, check := range w.state.SpotChecks {
+		for _, w := range s.reports(r).Live {
+			for _, check := range w.State.SpotChecks {
 				since = timing.Earliest(since, r.ClientsSince.Add(-time.Duration(check.Seconds*float64(time.Second))))
 			}
 		}

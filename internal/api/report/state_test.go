@@ -12,6 +12,7 @@ import (
 	"rhid/internal/api/control"
 	"rhid/internal/config"
 	"rhid/internal/config/model"
+	"rhid/internal/failover/delivery"
 	"rhid/services"
 )
 
@@ -97,7 +98,7 @@ func TestStateFollowsFromTheEvidence(t *testing.T) {
 
 func TestOneSiteSpeaksOnlyForTheNodesThatItReaches(t *testing.T) {
 	for node, want := range map[string]control.Delivery{"b1": control.DeliveryServed, "a1": control.DeliveryUnverified} {
-		got, _ := sumUp([]control.Evidence{
+		got, _ := delivery.SumUp([]control.Evidence{
 			{Port: 443, Site: "a", State: control.StateUnverified, Basis: control.BasisNoProber, Nodes: []string{node}},
 			{Port: 443, Site: "b", State: control.StateUp, Basis: control.BasisServiceProbe, Nodes: []string{"b1"}},
 		})

@@ -1,4 +1,4 @@
-package report
+package delivery
 
 import (
 	"net/netip"
@@ -7,30 +7,11 @@ import (
 	"rhid/cluster"
 	"rhid/internal/alarm"
 	"rhid/internal/api/control"
+	"rhid/internal/config/model"
 	"rhid/services"
 )
 
-// This file judges one port of a VIP for one site. state.go sums the results up for the service.
-
-// witness is a live node, with what it reports about a service.
-type witness struct {
-	name, site string
-	state      cluster.ServiceState
-}
-
-// witnesses returns the live nodes. A single node has no gossip, so its report is made from the engine's state.
-func (s *Snapshot) witnesses(r *Service) (all []witness) {
-	if s.View == nil {
-		own := cluster.ServiceState{State: r.State, SpotChecks: r.SpotChecks}
-		own.Announcing = r.Act.Announcing()
-		return []witness{{name: s.Model.Self.Name, site: s.Model.Self.Site, state: own}}
-	}
-	all = make([]witness, 0, len(s.View.Nodes))
-	for n := range s.liveNodes {
-		all = append(all, witness{name: n.Name, site: n.Site, state: n.Service(r.Model.Name)})
-	}
-	return all
-}
+// This file judges one port of a VIP for one site. sum.go sums the results up for the service.
 
 // port is a listed port of a VIP. Its number is 0 if the service lists none.
 type port struct {
@@ -39,11 +20,11 @@ type port struct {
 	udp    bool
 }
 
-func portsOf(r *Service, vip netip.Prefix) (ports []port) {
-	for _, number := range r.Model.Ports() {
+func portsOf(service *model.Service, vip netip.Prefix) (ports []port) {
+	for _, number := range service.Ports() {
 		ports = append(ports, port{vip: vip, number: number})
 	}
-	for _, number := range r.Model.Conf.UDPPorts {
+	for _, number := range service.Conf.UDPPorts {
 		ports = append(ports, port{vip: vip, number: uint16(number), udp: true}) //nolint:gosec // validated
 	}
 	if ports == nil {
@@ -64,22 +45,23 @@ func (p port) isLostIn(probes *cluster.Path) bool {
 
 // siteView is what the live nodes know about one VIP, as the clients of one site reach it.
 type siteView struct {
-	service *Service
 	path    *control.Path
-	all     []witness
-	servers []*witness // the nodes that the site's clients may arrive at
+	all     []Witness
+	servers []*Witness // the nodes that the site's clients may arrive at
 
 	mayReachSilentNode bool
+	inOutage           bool // see Reports.Evidence
 }
 
-// portEvidence returns the evidence for each VIP, site and port, without its Detail. paths are those of the service.
-func (s *Snapshot) portEvidence(r *Service, paths control.Paths) (all []control.Evidence) {
-	witnesses := s.witnesses(r)
+// Evidence returns the evidence for each VIP, site and port, without its Detail. paths are those of the service.
+// inOutage means that the VIP has been found unreachable, and that the recovery has not ended yet.
+func (r Reports) Evidence(paths control.Paths, inOutage bool) (all []control.Evidence) {
+	witnesses := r.Live
 	for i := range paths {
 		path := &paths[i]
-		view := siteView{service: r, path: path, all: witnesses, servers: serversOf(path, witnesses)}
-		view.mayReachSilentNode = s.mayReachSilentNode(r.Model.Name, path)
-		for _, p := range portsOf(r, path.VIP) {
+		view := siteView{inOutage: inOutage, path: path, all: witnesses, servers: serversOf(path, witnesses)}
+		view.mayReachSilentNode = r.mayReachSilentNode(path)
+		for _, p := range portsOf(r.service, path.VIP) {
 			e := view.judge(p)
 			e.VIP = p.vip
 			e.Port = int(p.number)
@@ -88,7 +70,7 @@ func (s *Snapshot) portEvidence(r *Service, paths control.Paths) (all []control.
 			all = append(all, e)
 		}
 	}
-	if !r.Unreachable.IsZero() {
+	if inOutage {
 		continueOutage(all, witnesses)
 	}
 	return all
@@ -97,8 +79,8 @@ func (s *Snapshot) portEvidence(r *Service, paths control.Paths) (all []control.
 // continueOutage marks the ports without evidence as down. Between two attempts of a recovery the lost probes have no
 // result, and the outage goes on until a probe or a client shows a success. If some ports worked in an earlier attempt,
 // it goes on as a partial one.
-func continueOutage(all []control.Evidence, witnesses []witness) {
-	if clientsOverruleProbes(all) || slices.ContainsFunc(all, func(e control.Evidence) bool { return e.Fails() }) {
+func continueOutage(all []control.Evidence, witnesses []Witness) {
+	if ClientsOverruleProbes(all) || slices.ContainsFunc(all, func(e control.Evidence) bool { return e.Fails() }) {
 		return
 	}
 	works := map[port]bool{}
@@ -111,7 +93,7 @@ func continueOutage(all []control.Evidence, witnesses []witness) {
 		e := &all[i]
 		mayBeIdle := e.UDP && len(works) > 0 // The route works, and no probe of a UDP port can have been lost.
 		if !works[portOf(e)] && !mayBeIdle {
-			e.State = downIf(len(works) > 0 || !hasPartlyWorked(witnesses))
+			e.State = DownIf(len(works) > 0 || !hasPartlyWorked(witnesses))
 			e.Basis = control.BasisProbesLost
 			e.Nodes = nil
 		}
@@ -119,20 +101,20 @@ func continueOutage(all []control.Evidence, witnesses []witness) {
 }
 
 // hasPartlyWorked reports that some ports worked during a failed attempt of the present recovery.
-func hasPartlyWorked(witnesses []witness) bool {
-	return slices.ContainsFunc(witnesses, func(w witness) bool { return w.state.LastAttempt().Served > 0 })
+func hasPartlyWorked(witnesses []Witness) bool {
+	return slices.ContainsFunc(witnesses, func(w Witness) bool { return w.State.LastAttempt().Served > 0 })
 }
 
 // serversOf returns the nodes that a site's path probes reach, and the announcing nodes of that site.
 // If there are none, the site's clients may go to any announcing node.
-func serversOf(path *control.Path, all []witness) []*witness {
-	var near, announcing []*witness
+func serversOf(path *control.Path, all []Witness) []*Witness {
+	var near, announcing []*Witness
 	for i := range all {
 		w := &all[i]
-		if slices.Contains(path.Nodes, w.name) || (w.state.Announcing && w.site == path.Site) {
+		if slices.Contains(path.Nodes, w.Name) || (w.State.Announcing && w.Site == path.Site) {
 			near = append(near, w)
 		}
-		if w.state.Announcing {
+		if w.State.Announcing {
 			announcing = append(announcing, w)
 		}
 	}
@@ -148,11 +130,11 @@ func (v *siteView) judge(p port) control.Evidence {
 	success := v.success(p)
 	if failure := v.failingClients(p); failure.Nodes != nil {
 		servedElsewhere := slices.ContainsFunc(success.Nodes, func(node string) bool { return !slices.Contains(failure.Nodes, node) })
-		failure.State = downIf(!servedElsewhere)
+		failure.State = DownIf(!servedElsewhere)
 		return failure
 	}
 	if v.isUnreachable(p) {
-		return control.Evidence{State: downIf(success.Nodes == nil), Basis: control.BasisProbesLost}
+		return control.Evidence{State: DownIf(success.Nodes == nil), Basis: control.BasisProbesLost}
 	}
 	if success.Nodes != nil {
 		return success
@@ -163,8 +145,8 @@ func (v *siteView) judge(p port) control.Evidence {
 	return control.Evidence{State: control.StateUnverified, Basis: v.missingEvidence(p), Nodes: v.path.Nodes}
 }
 
-// downIf returns the state of something whose clients fail: down if all of them do, and degraded otherwise.
-func downIf(allFail bool) control.ServiceState {
+// DownIf returns the state of something whose clients fail: down if all of them do, and degraded otherwise.
+func DownIf(allFail bool) control.ServiceState {
 	if allFail {
 		return control.StateDown
 	}
@@ -182,9 +164,9 @@ func (v *siteView) success(p port) control.Evidence {
 	}
 	e.Basis = control.BasisClients
 	for _, w := range v.servers {
-		drawsSite := w.site == v.path.Site || slices.Contains(v.path.Nodes, w.name)
+		drawsSite := w.Site == v.path.Site || slices.Contains(v.path.Nodes, w.Name)
 		if drawsSite && w.serves(p) {
-			e.Nodes = append(e.Nodes, w.name)
+			e.Nodes = append(e.Nodes, w.Name)
 			if w.spotCheck(p).OneWay {
 				e.Basis = control.BasisDatagrams
 			}
@@ -205,9 +187,9 @@ func (v *siteView) probedNodes(p port) (nodes []string) {
 		return nil
 	}
 	for _, server := range v.servers {
-		testable := !server.state.Unprobed && !server.hasFailed()
+		testable := !server.State.Unprobed && !server.hasFailed()
 		if testable && v.probeConnects(p, server) {
-			nodes = append(nodes, server.name)
+			nodes = append(nodes, server.Name)
 		}
 	}
 	return nodes
@@ -216,7 +198,7 @@ func (v *siteView) probedNodes(p port) (nodes []string) {
 // reachedNodes returns the nodes that the site's path probes reach, without those whose health checks fail.
 func (v *siteView) reachedNodes() (nodes []string) {
 	for _, node := range v.path.Nodes {
-		if !slices.ContainsFunc(v.servers, func(w *witness) bool { return w.name == node && w.hasFailed() }) {
+		if !slices.ContainsFunc(v.servers, func(w *Witness) bool { return w.Name == node && w.hasFailed() }) {
 			nodes = append(nodes, node)
 		}
 	}
@@ -225,16 +207,16 @@ func (v *siteView) reachedNodes() (nodes []string) {
 
 // probeConnects reports whether a service probe from the site connects to a port of a node. A node cannot probe itself,
 // so for a node that its own site reaches, the probes from other sites count too.
-func (v *siteView) probeConnects(p port, server *witness) bool {
-	reachedInOwnSite := server.site == v.path.Site && slices.Contains(v.path.Nodes, server.name)
+func (v *siteView) probeConnects(p port, server *Witness) bool {
+	reachedInOwnSite := server.Site == v.path.Site && slices.Contains(v.path.Nodes, server.Name)
 	for i := range v.all {
 		w := &v.all[i]
-		if w == server || (w.site != v.path.Site && !reachedInOwnSite) {
+		if w == server || (w.Site != v.path.Site && !reachedInOwnSite) {
 			continue
 		}
-		probes, _ := w.state.PathTo(p.vip)
+		probes, _ := w.State.PathTo(p.vip)
 		// Where path probes are filtered, it is not known which of the announcing nodes has answered.
-		mayArrive := slices.Contains(probes.Nodes, server.name) || (len(probes.Nodes) == 0 && server.state.Announcing)
+		mayArrive := slices.Contains(probes.Nodes, server.Name) || (len(probes.Nodes) == 0 && server.State.Announcing)
 		if mayArrive && probes.Accepts(p.number) {
 			return true
 		}
@@ -248,7 +230,7 @@ func (v *siteView) failingClients(p port) control.Evidence {
 	for _, w := range v.servers {
 		check := w.spotCheck(p)
 		if check.IsOutage() || w.watchVerdict(p).IsOutage() {
-			e.Nodes = append(e.Nodes, w.name)
+			e.Nodes = append(e.Nodes, w.Name)
 			e.Cause = alarm.Cause(check.Symptom)
 		}
 	}
@@ -258,14 +240,14 @@ func (v *siteView) failingClients(p port) control.Evidence {
 // isUnreachable reports whether a node of the site has lost probes of a port that used to pass, and nothing explains that.
 // A node that sees its own clients served knows better than its own probes.
 func (v *siteView) isUnreachable(p port) bool {
-	return v.anyProbes(p, func(w *witness, probes *cluster.Path) bool {
+	return v.anyProbes(p, func(w *Witness, probes *cluster.Path) bool {
 		return probes.Unreachable && !probes.SoleObserver && p.isLostIn(probes) && !w.servesAnyPortOf(p.vip)
 	})
 }
 
 // hasUnconfirmedLoss is like isUnreachable, for a loss that has not lasted for long enough yet.
 func (v *siteView) hasUnconfirmedLoss(p port) bool {
-	return v.anyProbes(p, func(w *witness, probes *cluster.Path) bool {
+	return v.anyProbes(p, func(w *Witness, probes *cluster.Path) bool {
 		return probes.Suspect && !probes.SoleObserver && !probes.Filtered && p.isLostIn(probes) && !w.servesAnyPortOf(p.vip)
 	})
 }
@@ -276,10 +258,10 @@ func (v *siteView) silentFailure(p port) control.Evidence {
 	var cutOff []string
 	for _, w := range v.servers {
 		if w.spotCheck(p).Verdict == cluster.ClientsCutOff {
-			cutOff = append(cutOff, w.name)
+			cutOff = append(cutOff, w.Name)
 		}
 	}
-	refused := func(_ *witness, probes *cluster.Path) bool {
+	refused := func(_ *Witness, probes *cluster.Path) bool {
 		return probes.Service == cluster.ServiceRefused && probes.Port == p.number && !p.udp
 	}
 	switch {
@@ -290,8 +272,8 @@ func (v *siteView) silentFailure(p port) control.Evidence {
 	case v.anyProbes(p, refused):
 		down.Basis = control.BasisPortRefused
 		down.Cause = alarm.CauseNoListener
-	case !v.service.Unreachable.IsZero() && v.hasUnconfirmedLoss(p): // Each attempt of a recovery has to confirm the loss again.
-		down.State = downIf(!hasPartlyWorked(v.all))
+	case v.inOutage && v.hasUnconfirmedLoss(p): // Each attempt of a recovery has to confirm the loss again.
+		down.State = DownIf(!hasPartlyWorked(v.all))
 		down.Basis = control.BasisProbesLost
 	default:
 		return control.Evidence{}
@@ -301,12 +283,12 @@ func (v *siteView) silentFailure(p port) control.Evidence {
 
 // missingEvidence says why nothing shows whether a port works.
 func (v *siteView) missingEvidence(p port) control.Basis {
-	keepsConnections := func(w *witness) bool { return w.spotCheck(p).Verdict == cluster.ClientsUnknown }
-	probesOthers := func(w *witness, _ *cluster.Path) bool { return !w.state.Announcing || p.number == 0 }
+	keepsConnections := func(w *Witness) bool { return w.spotCheck(p).Verdict == cluster.ClientsUnknown }
+	probesOthers := func(w *Witness, _ *cluster.Path) bool { return !w.State.Announcing || p.number == 0 }
 	switch {
 	case v.mayReachSilentNode:
 		return control.BasisSilentNode
-	case slices.ContainsFunc(v.servers, (*witness).hasFailed):
+	case slices.ContainsFunc(v.servers, (*Witness).hasFailed):
 		return control.BasisChanging
 	case slices.ContainsFunc(v.servers, keepsConnections):
 		return control.BasisOldConnections
@@ -322,25 +304,25 @@ func (v *siteView) missingEvidence(p port) control.Basis {
 }
 
 // anyProbes reports whether the probe results of some node of the site match.
-func (v *siteView) anyProbes(p port, matches func(*witness, *cluster.Path) bool) bool {
+func (v *siteView) anyProbes(p port, matches func(*Witness, *cluster.Path) bool) bool {
 	for i := range v.all {
 		w := &v.all[i]
-		if w.site != v.path.Site {
+		if w.Site != v.path.Site {
 			continue
 		}
-		at := slices.IndexFunc(w.state.Paths, func(probes cluster.Path) bool { return probes.VIP == p.vip })
-		if at >= 0 && matches(w, &w.state.Paths[at]) {
+		at := slices.IndexFunc(w.State.Paths, func(probes cluster.Path) bool { return probes.VIP == p.vip })
+		if at >= 0 && matches(w, &w.State.Paths[at]) {
 			return true
 		}
 	}
 	return false
 }
 
-func (w *witness) hasFailed() bool { return w.state.Fitness == services.Out }
+func (w *Witness) hasFailed() bool { return w.State.Fitness == services.Out }
 
 // spotCheck returns the node's spot check of a port, or the zero value.
-func (w *witness) spotCheck(p port) cluster.SpotCheck {
-	for _, check := range w.state.SpotChecks {
+func (w *Witness) spotCheck(p port) cluster.SpotCheck {
+	for _, check := range w.State.SpotChecks {
 		if p.isSubjectOf(&check.ClientEvidence) {
 			return check
 		}
@@ -349,8 +331,8 @@ func (w *witness) spotCheck(p port) cluster.SpotCheck {
 }
 
 // watchVerdict returns what the node's failover rules have concluded about the clients of a port, or the zero value.
-func (w *witness) watchVerdict(p port) cluster.ClientEvidence {
-	for _, e := range w.state.Clients {
+func (w *Witness) watchVerdict(p port) cluster.ClientEvidence {
+	for _, e := range w.State.Clients {
 		if p.isSubjectOf(&e) {
 			return e
 		}
@@ -360,7 +342,7 @@ func (w *witness) watchVerdict(p port) cluster.ClientEvidence {
 
 // serves reports whether the node has recently seen a client served at a port. The failover rules keep their verdict
 // served until a client contradicts it, so that verdict counts only with recent connections. It is all that release 0.5.0 sends.
-func (w *witness) serves(p port) bool {
+func (w *Witness) serves(p port) bool {
 	if w.hasFailed() {
 		return false
 	}
@@ -371,7 +353,20 @@ func (w *witness) serves(p port) bool {
 	return watched.Verdict == cluster.ClientsServed && watched.Completed+watched.Working > 0
 }
 
-func (w *witness) servesAnyPortOf(vip netip.Prefix) bool {
+func (w *Witness) servesAnyPortOf(vip netip.Prefix) bool {
 	served := func(c cluster.SpotCheck) bool { return c.VIP == vip && c.Verdict == cluster.ClientsServed }
-	return slices.ContainsFunc(w.state.SpotChecks, served)
+	return slices.ContainsFunc(w.State.SpotChecks, served)
+}
+
+// ClientsOverruleProbes reports that clients are seen to be served, and that no port fails in any site.
+func ClientsOverruleProbes(evidence []control.Evidence) bool {
+	isServed := func(e control.Evidence) bool {
+		return e.Basis == control.BasisClients || e.Basis == control.BasisDatagrams
+	}
+	return slices.ContainsFunc(evidence, isServed) && !slices.ContainsFunc(evidence, func(e control.Evidence) bool { return e.Fails() })
+}
+
+// WatchVerdict returns what the node's failover rules have concluded about the port of a spot check, or "".
+func (w *Witness) WatchVerdict(check *cluster.SpotCheck) cluster.ClientVerdict {
+	return w.watchVerdict(port{vip: check.VIP, number: check.Port, udp: check.UDP}).Verdict
 }
