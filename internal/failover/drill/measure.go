@@ -117,11 +117,12 @@ func (m *measurement) update(s *view.Service, plan *services.Decision, cover dns
 	if m.unannounced.track(s, noRoute, d.spec.RTO) {
 		overdue = "had no route"
 	}
-	if m.failing.track(s, m.observeClients(s), d.spec.RTO) && overdue == "" {
+	evidence := gatherEvidence(s)
+	if m.failing.track(s, m.observeClients(s, evidence), d.spec.RTO) && overdue == "" {
 		overdue = "failed its clients"
 	}
 	if d.ended.IsZero() {
-		m.unproven = m.firstUnprovenPort(s)
+		m.unproven = m.firstUnprovenPort(s, evidence)
 	}
 	m.learnProbedVIPs(s)
 	for _, name := range slices.Sorted(maps.Keys(m.sites)) {

@@ -1,63 +1,60 @@
 package drill
 
 import (
+	"maps"
 	"net/netip"
 	"slices"
-	"strconv"
 
 	"rhid/cluster"
+	"rhid/internal/api/control"
+	"rhid/internal/failover/delivery"
 	"rhid/internal/failover/view"
 )
 
 // This file applies the evidence of a service's state to the nodes that have taken over in a drill. A route that
-// arrives is not enough: each listed port needs a service probe that connects or a client that is served, and clients
-// that fail outweigh every probe.
+// arrives is not enough: package delivery must find each listed port up at one of those nodes.
 
 // port is a listed port of a VIP.
 type port struct {
 	vip    netip.Prefix
-	number uint16
+	number int
 	udp    bool
 }
 
-func (p port) String() string {
-	name := "port " + strconv.Itoa(int(p.number)) + " of " + p.vip.String()
-	if p.udp {
-		return "UDP " + name
+func portOf(e *control.Evidence) port { return port{vip: e.VIP, number: e.Port, udp: e.UDP} }
+
+// gatherEvidence returns the evidence that the state of the service rests on.
+func gatherEvidence(s *view.Service) []control.Evidence {
+	own := delivery.Witness{Name: s.Node.Self(), Site: s.Node.Model.Self.Site, State: s.Reported(s.Node.Self())}
+	reports := delivery.OfSingleNode(s.Model, &own)
+	if s.Node.Clustered() {
+		reports = delivery.Gather(s.Model, s.Node.Cluster.Nodes)
 	}
-	return name
+	for i := range reports.Live {
+		if reports.Live[i].Name == own.Name { // The cluster's copy of this node's state is one step behind.
+			reports.Live[i] = own
+		}
+	}
+	return reports.Evidence(reports.Paths(), false)
 }
 
-func listedPorts(s *view.Service) (ports []port) {
-	for _, vip := range s.VIPs() {
-		for _, number := range s.Model.Ports() {
-			ports = append(ports, port{vip: vip, number: number})
-		}
-		for _, number := range s.Model.Conf.UDPPorts {
-			ports = append(ports, port{vip: vip, number: uint16(number), udp: true}) //nolint:gosec // validated
-		}
-	}
-	return ports
+// isAtSuccessor reports that some evidence is about an announcing node that the drill has not failed.
+func (m *measurement) isAtSuccessor(s *view.Service, e *control.Evidence) bool {
+	return slices.ContainsFunc(e.Nodes, func(node string) bool {
+		return s.Reported(node).Announcing && !m.drill.spec.fails(node, s.Name)
+	})
 }
 
 // observeClients notes the ports at which a successor has served a client, and reports whether clients fail at a successor.
-func (m *measurement) observeClients(s *view.Service) (failing bool) {
-	note := func(e cluster.ClientEvidence, isRecent bool) {
-		failing = failing || e.IsOutage()
-		if e.Verdict == cluster.ClientsServed && isRecent {
-			m.served[port{vip: e.VIP, number: e.Port, udp: e.UDP}] = true
-		}
-	}
-	for _, node := range m.conf.Order {
-		state := s.Reported(node)
-		if !state.Announcing || m.drill.spec.fails(node, s.Name) {
-			continue
-		}
-		for _, check := range state.SpotChecks {
-			note(check.ClientEvidence, true)
-		}
-		for _, e := range state.Clients {
-			note(e, e.Completed+e.Working > 0) // the watch keeps its verdict after the last client has gone
+func (m *measurement) observeClients(s *view.Service, evidence []control.Evidence) (failing bool) {
+	for i := range evidence {
+		e := &evidence[i]
+		switch {
+		case !m.isAtSuccessor(s, e):
+		case e.Basis == control.BasisClientsFail:
+			failing = true
+		case e.Basis == control.BasisClients, e.Basis == control.BasisDatagrams:
+			m.served[portOf(e)] = true
 		}
 	}
 	return failing
@@ -65,22 +62,21 @@ func (m *measurement) observeClients(s *view.Service) (failing bool) {
 
 // isContradicted reports that clients are served at every port whose service probes are lost.
 func (m *measurement) isContradicted(probes *cluster.Path) bool {
-	unserved := func(number uint16) bool { return !m.served[port{vip: probes.VIP, number: number}] }
+	unserved := func(number uint16) bool { return !m.served[port{vip: probes.VIP, number: int(number)}] }
 	return len(probes.LostPorts) > 0 && !slices.ContainsFunc(probes.LostPorts, unserved)
 }
 
-// firstUnprovenPort names a port at which nothing shows that a successor serves, or returns "".
-func (m *measurement) firstUnprovenPort(s *view.Service) string {
-	for _, p := range listedPorts(s) {
-		proven := m.served[p]
-		for _, n := range s.Node.Model.Nodes {
-			state := s.Reported(n.Name)
-			probes, _ := state.PathTo(p.vip)
-			probesItself := state.Announcing && (len(probes.Nodes) == 0 || slices.Equal(probes.Nodes, []string{n.Name}))
-			proven = proven || (!p.udp && !probesItself && probes.Accepts(p.number))
+// firstUnprovenPort names a listed port at which nothing shows that a successor serves, or returns "".
+func (m *measurement) firstUnprovenPort(s *view.Service, evidence []control.Evidence) string {
+	proven := maps.Clone(m.served)
+	for i := range evidence {
+		if e := &evidence[i]; e.State == control.StateUp && m.isAtSuccessor(s, e) {
+			proven[portOf(e)] = true
 		}
-		if !proven {
-			return p.String()
+	}
+	for i := range evidence {
+		if e := &evidence[i]; e.Port != 0 && !proven[portOf(e)] {
+			return e.PortName() + " of " + e.VIP.String()
 		}
 	}
 	return ""
