@@ -167,7 +167,7 @@ linters:
           deny:
             - {pkg: github.com/osrg/gobgp, desc: "its traps are dealt with in one place: announce/bgp"}
         netlink:
-          files: ["!${config-path}/announce/kernel/**", "!${config-path}/announce/forward/**", "!${config-path}/checks/host/**", "!${config-path}/checks/tcpwatch/**", "!${config-path}/internal/pathprobe/**", "!${config-path}/internal/sys/sockets/**", "!${config-path}/internal/sys/vrf/**", "!${config-path}/internal/doctor/**", "!${config-path}/internal/shadow/host.go", "!${config-path}/internal/test/**"]
+          files: ["!${config-path}/announce/kernel/**", "!${config-path}/announce/forward/**", "!${config-path}/checks/host/**", "!${config-path}/checks/tcpwatch/**", "!${config-path}/internal/pathprobe/**", "!${config-path}/internal/standbyprobe/**", "!${config-path}/internal/sys/nft/**", "!${config-path}/internal/sys/sockets/**", "!${config-path}/internal/sys/vrf/**", "!${config-path}/internal/doctor/**", "!${config-path}/internal/shadow/host.go", "!${config-path}/internal/test/**"]
           deny:
             - {pkg: github.com/vishvananda/netlink, desc: "the kernel's tables are changed in one place, announce/kernel (and by the bench), and looked at by checks/host, internal/doctor and internal/shadow"}
             - {pkg: github.com/vishvananda/netns, desc: "the kernel's tables are changed in one place: announce/kernel (and by the bench)"}

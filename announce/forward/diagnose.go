@@ -52,7 +52,7 @@ func (r *reconciler) diagnose(status *Status) {
 
 func hasRecorded(set string) bool {
 	return slices.ContainsFunc(families(), func(f family) bool {
-		keys, _ := dumpKeys(f, set) //nolint:errcheck // the next read-back restores a missing set
+		keys, _ := f.tableID().Keys(set) //nolint:errcheck // the next read-back restores a missing set
 		return len(keys) > 0
 	})
 }
@@ -62,7 +62,7 @@ func (f family) translatedVIPs(p plan) (vips []string) {
 		return nil
 	}
 	const named = 3
-	keys, _ := dumpKeys(f, translatedSet) //nolint:errcheck // the next read-back restores a missing set
+	keys, _ := f.tableID().Keys(translatedSet) //nolint:errcheck // the next read-back restores a missing set
 	slices.Sort(keys)
 	for _, key := range keys[:min(len(keys), named)] {
 		address, _ := netip.AddrFromSlice([]byte(key))

@@ -6,6 +6,8 @@ import (
 	"net/netip"
 	"slices"
 
+	"rhid/internal/sys/nft"
+
 	"github.com/google/nftables"
 	"github.com/google/nftables/expr"
 	"golang.org/x/sys/unix"
@@ -23,7 +25,7 @@ const (
 )
 
 // clause is one match or statement of a rule.
-type clause = []expr.Any
+type clause = nft.Clause
 
 // family holds what differs between the IPv4 and the IPv6 table. A single inet table is not possible, because that
 // family has no dup statement.
@@ -46,17 +48,26 @@ func families() []family {
 	return []family{{
 		name: "ip", title: "IPv4", etherType: unix.ETH_P_IP,
 		id: nftables.TableFamilyIPv4, addressType: nftables.TypeIPAddr, source: 12, destination: 16, headerSize: 20,
-		loopback: netip.AddrFrom4([4]byte{127, 0, 0, 1}), tooBig: headerIs(unix.IPPROTO_ICMP, 0, 3, 4),
+		loopback: netip.AddrFrom4([4]byte{127, 0, 0, 1}), tooBig: nft.HeaderIs(unix.IPPROTO_ICMP, 0, 3, 4),
 		hopLimit: 8, testSource: netip.AddrFrom4([4]byte{192, 0, 0, 8}), testGateway: tunnelSubnet().Addr().Next().Next().Next(),
 	}, {
 		name: "ip6", title: "IPv6", etherType: unix.ETH_P_IPV6,
 		id: nftables.TableFamilyIPv6, addressType: nftables.TypeIP6Addr, source: 8, destination: 24, headerSize: 40,
-		loopback: netip.IPv6Loopback(), tooBig: headerIs(unix.IPPROTO_ICMPV6, 0, 2),
+		loopback: netip.IPv6Loopback(), tooBig: nft.HeaderIs(unix.IPPROTO_ICMPV6, 0, 2),
 		hopLimit: 7, testSource: netip.MustParseAddr("100::151"), testGateway: netip.MustParseAddr("fe80::151"),
 	}}
 }
 
-func (f family) table() *nftables.Table { return &nftables.Table{Name: Table, Family: f.id} }
+func (f family) tableID() nft.Table { return nft.Table{Name: Table, Family: f.id} }
+
+func (f family) table() *nftables.Table { return f.tableID().Object() }
+
+func allTables() (all []nft.Table) {
+	for _, f := range families() {
+		all = append(all, f.tableID())
+	}
+	return all
+}
 
 func (f family) contains(address netip.Addr) bool { return address.BitLen() == f.loopback.BitLen() }
 
@@ -68,7 +79,7 @@ func (f family) loadPrefix(address expr.Any, length int) clause {
 	if length == f.loopback.BitLen() {
 		return clause{address}
 	}
-	return clause{address, mask(net.CIDRMask(length, f.loopback.BitLen()))}
+	return clause{address, nft.Mask(net.CIDRMask(length, f.loopback.BitLen()))}
 }
 
 // lastHop matches a packet whose TTL is too low for another duplication. Each duplication lowers the TTL.
@@ -85,49 +96,30 @@ func (f family) loadFlow(client, clientPort, vip, vipPort uint32) clause {
 	const first = unix.NFT_REG32_00 // the start of register 1
 	words := f.addressType.Bytes / 4
 	return clause{
-		f.loadAddress(first, client), loadHeader(first+words, clientPort, 2),
-		f.loadAddress(first+words+1, vip), loadHeader(first+2*words+1, vipPort, 2),
+		f.loadAddress(first, client), nft.LoadHeader(first+words, clientPort, 2),
+		f.loadAddress(first+words+1, vip), nft.LoadHeader(first+2*words+1, vipPort, 2),
 	}
 }
 
-func native(value uint32) []byte { return binary.NativeEndian.AppendUint32(nil, value) }
-
-func loadMeta(key expr.MetaKey) expr.Any { return &expr.Meta{Key: key, Register: 1} }
-
-func loadHeader(register, offset, size uint32) expr.Any {
-	return &expr.Payload{DestRegister: register, Base: expr.PayloadBaseTransportHeader, Offset: offset, Len: size}
-}
-
-func equals(value ...byte) expr.Any  { return &expr.Cmp{Op: expr.CmpOpEq, Register: 1, Data: value} }
 func differs(value ...byte) expr.Any { return &expr.Cmp{Op: expr.CmpOpNeq, Register: 1, Data: value} }
 
-func mask(bits []byte) expr.Any {
-	return &expr.Bitwise{SourceRegister: 1, DestRegister: 1, Len: uint32(len(bits)), Mask: bits, Xor: make([]byte, len(bits))}
-}
-
-func protocolIs(protocol byte) clause { return clause{loadMeta(expr.MetaKeyL4PROTO), equals(protocol)} }
-
-func notTCP() clause { return clause{loadMeta(expr.MetaKeyL4PROTO), differs(unix.IPPROTO_TCP)} }
-
-func headerIs(protocol byte, offset uint32, value ...byte) clause {
-	return append(protocolIs(protocol), loadHeader(1, offset, uint32(len(value))), equals(value...))
-}
+func notTCP() clause { return clause{nft.LoadMeta(expr.MetaKeyL4PROTO), differs(unix.IPPROTO_TCP)} }
 
 // tcpFlags matches TCP packets whose flags, masked with bits, equal value.
 func tcpFlags(bits, value byte) clause {
-	return append(protocolIs(unix.IPPROTO_TCP), loadHeader(1, 13, 1), mask([]byte{bits}), equals(value))
+	return append(nft.ProtocolIs(unix.IPPROTO_TCP), nft.LoadHeader(1, 13, 1), nft.Mask([]byte{bits}), nft.Equals(value))
 }
 
 // bareReset matches a reset without the ACK flag, with which TCP says that it has no such connection. The resets for an
 // abort or a refused SYN have the ACK flag too.
-func bareReset() clause { return headerIs(unix.IPPROTO_TCP, 13, flagRST) }
+func bareReset() clause { return nft.HeaderIs(unix.IPPROTO_TCP, 13, flagRST) }
 
 // deviceIs matches a device by its name, because nft cannot load a saved rule with the index of a device that does not
 // exist yet.
 func deviceIs(key expr.MetaKey, device string) clause {
 	name := make([]byte, unix.IFNAMSIZ)
 	copy(name, device)
-	return clause{loadMeta(key), equals(name...)}
+	return clause{nft.LoadMeta(key), nft.Equals(name...)}
 }
 
 // metaSDIFNAME is the interface that a packet arrived on, after its VRF device has taken it over (Linux 5.6).
@@ -136,24 +128,24 @@ const metaSDIFNAME expr.MetaKey = 34
 func fromTunnel() clause { return deviceIs(expr.MetaKeyIIFNAME, Device) }
 
 func loopbackIs(key expr.MetaKey) clause {
-	return clause{loadMeta(key), equals(native(loopbackIndex)...)}
+	return clause{nft.LoadMeta(key), nft.Equals(nft.Native(loopbackIndex)...)}
 }
 
 // hasSocket matches if early demultiplexing found a connection: only then does the packet have a socket owner.
 func hasSocket() clause {
-	return clause{loadMeta(expr.MetaKeySKUID), &expr.Cmp{Op: expr.CmpOpGte, Register: 1, Data: native(0)}}
+	return clause{nft.LoadMeta(expr.MetaKeySKUID), &expr.Cmp{Op: expr.CmpOpGte, Register: 1, Data: nft.Native(0)}}
 }
 
 func destinationIsLocal() clause {
-	return clause{&expr.Fib{Register: 1, FlagDADDR: true, ResultADDRTYPE: true}, equals(native(unix.RTN_LOCAL)...)}
+	return clause{&expr.Fib{Register: 1, FlagDADDR: true, ResultADDRTYPE: true}, nft.Equals(nft.Native(unix.RTN_LOCAL)...)}
 }
 
 func sourceIsRemote() clause {
-	return clause{&expr.Fib{Register: 1, FlagSADDR: true, ResultADDRTYPE: true}, differs(native(unix.RTN_LOCAL)...)}
+	return clause{&expr.Fib{Register: 1, FlagSADDR: true, ResultADDRTYPE: true}, differs(nft.Native(unix.RTN_LOCAL)...)}
 }
 
 func sourceIsLocal() clause {
-	return clause{&expr.Fib{Register: 1, FlagSADDR: true, ResultADDRTYPE: true}, equals(native(unix.RTN_LOCAL)...)}
+	return clause{&expr.Fib{Register: 1, FlagSADDR: true, ResultADDRTYPE: true}, nft.Equals(nft.Native(unix.RTN_LOCAL)...)}
 }
 
 // setTCPFlags overwrites the TCP flags. It suits only a packet from this host, whose checksum has not been computed yet.
@@ -165,23 +157,15 @@ func setTCPFlags(flags byte) clause {
 }
 
 func clearMark() clause {
-	return clause{&expr.Immediate{Register: 1, Data: native(0)}, &expr.Meta{Key: expr.MetaKeyMARK, SourceRegister: true, Register: 1}}
+	return clause{&expr.Immediate{Register: 1, Data: nft.Native(0)}, &expr.Meta{Key: expr.MetaKeyMARK, SourceRegister: true, Register: 1}}
 }
 
 func conntrackHas(key expr.CtKey, bit uint32) clause {
-	return clause{&expr.Ct{Register: 1, Key: key}, mask(native(bit)), differs(native(0)...)}
+	return clause{&expr.Ct{Register: 1, Key: key}, nft.Mask(nft.Native(bit)), differs(nft.Native(0)...)}
 }
 
 func markIs(bits, value uint32) clause {
-	return clause{loadMeta(expr.MetaKeyMARK), mask(native(bits)), equals(native(value)...)}
-}
-
-func setMark(bits, value uint32) clause {
-	return clause{
-		loadMeta(expr.MetaKeyMARK),
-		&expr.Bitwise{SourceRegister: 1, DestRegister: 1, Len: 4, Mask: native(^bits), Xor: native(value)},
-		&expr.Meta{Key: expr.MetaKeyMARK, SourceRegister: true, Register: 1},
-	}
+	return clause{nft.LoadMeta(expr.MetaKeyMARK), nft.Mask(nft.Native(bits)), nft.Equals(nft.Native(value)...)}
 }
 
 func inSet(key clause, set string) clause {
@@ -194,7 +178,7 @@ func notInSet(key clause, set string) clause {
 
 // recordEvent adds an element to a set, to record that the rule has matched. The key is the packet's protocol, because
 // older versions of nft cannot print a constant key.
-func recordEvent(set string) clause { return addToSet(clause{loadMeta(expr.MetaKeyL4PROTO)}, set) }
+func recordEvent(set string) clause { return addToSet(clause{nft.LoadMeta(expr.MetaKeyL4PROTO)}, set) }
 
 // addToSet adds a key to a set, or renews it. If the set is full, the rest of the rule is skipped.
 func addToSet(key clause, set string) clause {
@@ -206,7 +190,7 @@ func duplicate(gateway netip.Addr, loadDevice expr.Any) clause {
 }
 
 func deviceIndex(index int) expr.Any {
-	return &expr.Immediate{Register: 2, Data: native(uint32(index))}
+	return &expr.Immediate{Register: 2, Data: nft.Native(uint32(index))}
 }
 
 // computedIndex loads a device's index, like deviceIndex. But nft prints this form as a number, not as a name, and so
@@ -224,7 +208,6 @@ func lowerMSS(size uint16) clause {
 }
 
 func accept() clause           { return clause{&expr.Verdict{Kind: expr.VerdictAccept}} }
-func drop() clause             { return clause{&expr.Verdict{Kind: expr.VerdictDrop}} }
 func back() clause             { return clause{&expr.Verdict{Kind: expr.VerdictReturn}} }
 func jump(chain string) clause { return clause{&expr.Verdict{Kind: expr.VerdictJump, Chain: chain}} }
 func goTo(chain string) clause { return clause{&expr.Verdict{Kind: expr.VerdictGoto, Chain: chain}} }

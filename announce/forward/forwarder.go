@@ -17,7 +17,7 @@ const verifyInterval = time.Second
 type Forwarder struct {
 	options          Options
 	flowLimit        uint32
-	ownTables        bool            // protect the tables if the kernel can; see ownedTable
+	ownTables        bool            // protect the tables if the kernel can; see nft.OwnedTable
 	lacks            missingFeatures // kernel features that are known in advance to be missing
 	updated, changed chan struct{}
 	recount          chan struct{}

@@ -98,7 +98,7 @@ func setUpOnce(options Options) error {
 		return fmt.Errorf("creating a VXLAN device: %w", err)
 	}
 	t := tables{options: options, flowLimit: 1}
-	defer t.session.close()
+	defer t.session.Close()
 	wanted := plan{device: link.Attrs().Index, vips: map[netip.Prefix]hops{}}
 	for _, f := range families() {
 		wanted.vips[netip.PrefixFrom(f.testSource, f.testSource.BitLen())] = hops{first: f.testGateway}

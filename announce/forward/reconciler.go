@@ -9,6 +9,7 @@ import (
 	"github.com/vishvananda/netlink"
 
 	"rhid/internal/sys/claim"
+	"rhid/internal/sys/nft"
 	"rhid/internal/sys/sysctl"
 	"rhid/internal/sys/vrf"
 )
@@ -144,12 +145,12 @@ func Cleanup() (removed []string, err error) {
 	if err := claim.Held(claimName); err != nil {
 		return nil, fmt.Errorf("leaving the tunnel: %w, and uses it", err)
 	}
-	var s session
-	defer s.close()
+	var s nft.Session
+	defer s.Close()
 	return cleanup(&s)
 }
 
-func cleanup(s *session) (removed []string, err error) {
+func cleanup(s *nft.Session) (removed []string, err error) {
 	link, err := findDevice()
 	if err != nil {
 		return nil, err
@@ -166,7 +167,7 @@ func cleanup(s *session) (removed []string, err error) {
 		}
 		removed = append(removed, "device "+lowerDevice)
 	}
-	deleted, err := deleteTables(s)
+	deleted, err := s.Delete(allTables()...)
 	return append(removed, deleted...), err
 }
 

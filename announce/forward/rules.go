@@ -10,6 +10,8 @@ import (
 	"slices"
 	"time"
 
+	"rhid/internal/sys/nft"
+
 	"github.com/google/nftables"
 	"github.com/google/nftables/expr"
 	"golang.org/x/sys/unix"
@@ -84,20 +86,20 @@ func (w *ruleWriter) writeTranslationWatch() {
 	w.addChain("record-translated")(addToSet(clause{destination}, translatedSet))
 	w.dispatch(w.addChain("translations"), "translations", w.toVIP(), func(hops) string { return "record-translated" })
 	rule := w.addBaseChain("before-dnat", nftables.ChainHookPrerouting, beforeDNAT)
-	rule(conntrackHas(expr.CtKeySTATUS, statusDNAT), protocolIs(unix.IPPROTO_TCP), goTo("translations"))
+	rule(conntrackHas(expr.CtKeySTATUS, statusDNAT), nft.ProtocolIs(unix.IPPROTO_TCP), goTo("translations"))
 }
 
 // writePrerouting admits from the tunnel only packets of existing connections to VIPs.
 func (w *ruleWriter) writePrerouting() {
 	rule := w.addChain("refuse")
-	rule(protocolIs(unix.IPPROTO_TCP), addToSet(w.inboundFlow(), finalSet))
+	rule(nft.ProtocolIs(unix.IPPROTO_TCP), addToSet(w.inboundFlow(), finalSet))
 	if !w.lacks.reject {
-		rule(protocolIs(unix.IPPROTO_TCP), rejectWithReset())
+		rule(nft.ProtocolIs(unix.IPPROTO_TCP), rejectWithReset())
 	}
-	rule(drop())
+	rule(nft.Drop())
 
 	rule = w.addChain("admit")
-	rule(setMark(w.options.Mark, w.options.tunnelMark()))
+	rule(nft.SetMark(w.options.Mark, w.options.tunnelMark()))
 	w.dispatch(rule, "admit", w.toVIP(), w.writeAdmitChain)
 	rule(goTo("refuse"))
 
@@ -105,7 +107,7 @@ func (w *ruleWriter) writePrerouting() {
 	w.writeInboundTest(rule)
 	rule(tcpFlags(flagSYN, 0), goTo("admit"))
 	rule(w.tooBig, goTo("admit"))
-	rule(drop())
+	rule(nft.Drop())
 
 	rule = w.addBaseChain("prerouting", nftables.ChainHookPrerouting, firstPriority)
 	rule(fromTunnel(), goTo("from-tunnel"))
@@ -123,8 +125,8 @@ func (w *ruleWriter) writeAdmitChain(via hops) string {
 		return name
 	}
 	if via.next.IsValid() {
-		rule(w.lastHop(), drop())
-		rule(w.toTunnel(via.next), drop())
+		rule(w.lastHop(), nft.Drop())
+		rule(w.toTunnel(via.next), nft.Drop())
 	} else {
 		rule(goTo("refuse"))
 	}
@@ -139,10 +141,10 @@ func (w *ruleWriter) writeInput() {
 	}
 	for _, address := range senders {
 		if w.contains(address) {
-			rule(clause{w.loadAddress(1, w.source), equals(address.AsSlice()...)}, accept())
+			rule(clause{w.loadAddress(1, w.source), nft.Equals(address.AsSlice()...)}, accept())
 		}
 	}
-	rule(drop())
+	rule(nft.Drop())
 
 	w.dispatch(w.addChain("ignore-vips"), "sources", w.fromVIP(), func(hops) string { return "ignore" })
 
@@ -150,8 +152,8 @@ func (w *ruleWriter) writeInput() {
 	rule(hasSocket(), accept()) // nearly all local traffic ends here
 	// Other overlays may share the port.
 	const vniOffset = 12
-	hasVNI := clause{loadHeader(1, vniOffset, 3), equals(binary.BigEndian.AppendUint32(nil, w.options.VNI)[1:]...)}
-	rule(headerIs(unix.IPPROTO_UDP, 2, binary.BigEndian.AppendUint16(nil, w.options.Port)...), hasVNI, goTo("peers"))
+	hasVNI := clause{nft.LoadHeader(1, vniOffset, 3), nft.Equals(binary.BigEndian.AppendUint32(nil, w.options.VNI)[1:]...)}
+	rule(nft.HeaderIs(unix.IPPROTO_UDP, 2, binary.BigEndian.AppendUint16(nil, w.options.Port)...), hasVNI, goTo("peers"))
 	w.dispatch(rule, "input", w.toVIP(), w.writeVIPChain)
 }
 
@@ -167,7 +169,7 @@ func (w *ruleWriter) writeVIPChain(via hops) string {
 	w.writeSendChain(send, via)
 	rule := w.addChain(divert)
 	rule(jump(send))
-	rule(drop())
+	rule(nft.Drop())
 	local := w.writeLocalClientChain(via)
 	loopback := w.writeLoopbackChain(via, divert, local)
 
@@ -204,7 +206,7 @@ func (w *ruleWriter) writeVIPChain(via hops) string {
 		rule(invalid, addToSet(flow, refusedSet))
 		rule(invalid, notInSet(flow, refusedSet), goTo(divert))
 	}
-	rule(setMark(copied, copied), w.toLoopback(), setMark(copied, 0))
+	rule(nft.SetMark(copied, copied), w.toLoopback(), nft.SetMark(copied, 0))
 	return name
 }
 
@@ -233,7 +235,7 @@ func (w *ruleWriter) writeLoopbackChain(via hops, divert, local string) string {
 	rule := w.addChain(name)
 	rule(refused, markIs(copied, 0), recordEvent(markErasedSet))
 	rule(refused, goTo(divert))
-	rule(markIs(copied, copied), tcpFlags(flagSYN, 0), sourceIsRemote(), drop())
+	rule(markIs(copied, copied), tcpFlags(flagSYN, 0), sourceIsRemote(), nft.Drop())
 	rule(sourceIsLocal(), goTo(local))
 	return name
 }
@@ -245,12 +247,12 @@ func (w *ruleWriter) writeLocalClientChain(via hops) string {
 	name := chainName("local-client", via)
 	rule := w.addChain(name)
 	if w.options.VRF != "" { // in a VRF, TCP's resets to a local client do not leave through lo
-		rule(protocolIs(unix.IPPROTO_TCP), addToSet(w.inboundFlow(), finalSet))
+		rule(nft.ProtocolIs(unix.IPPROTO_TCP), addToSet(w.inboundFlow(), finalSet))
 	}
 	rule(jump("ignore-vips"))
 	// nft could not load a saved rule that changes a single flag.
 	for _, flags := range []byte{flagACK, flagACK | flagPSH, flagACK | flagFIN, flagACK | flagPSH | flagFIN} {
-		rule(headerIs(unix.IPPROTO_TCP, 13, flags), setTCPFlags(flagRST), w.toTunnel(via.first), setTCPFlags(flags))
+		rule(nft.HeaderIs(unix.IPPROTO_TCP, 13, flags), setTCPFlags(flagRST), w.toTunnel(via.first), setTCPFlags(flags))
 	}
 	return name
 }
@@ -268,7 +270,7 @@ func (w *ruleWriter) writeOutput() {
 	rule := w.addChain("suppress")
 	rule(loopbackIs(expr.MetaKeyOIF), accept())
 	rule(inSet(w.outboundFlow(), finalSet), accept())
-	rule(addToSet(w.outboundFlow(), refusedSet), drop())
+	rule(addToSet(w.outboundFlow(), refusedSet), nft.Drop())
 	rule(recordEvent(overflowSet))
 
 	w.dispatch(w.addChain("resets"), "resets", w.fromVIP(), func(via hops) string {
@@ -328,8 +330,8 @@ func (w *ruleWriter) dispatch(rule func(...clause), name string, end vipEnd, tar
 	for _, length := range slices.Backward(slices.Sorted(maps.Keys(byLength))) {
 		for _, key := range ports {
 			if key.prefix.Bits() == length && w.contains(key.prefix.Addr()) {
-				isVIP := append(w.loadPrefix(end.address, length), equals(key.prefix.Addr().AsSlice()...))
-				isPort := headerIs(unix.IPPROTO_TCP, end.portOffset, binary.BigEndian.AppendUint16(nil, key.port)...)
+				isVIP := append(w.loadPrefix(end.address, length), nft.Equals(key.prefix.Addr().AsSlice()...))
+				isPort := nft.HeaderIs(unix.IPPROTO_TCP, end.portOffset, binary.BigEndian.AppendUint16(nil, key.port)...)
 				rule(isVIP, isPort, clause{verdictFor(w.plan.ports[key])})
 			}
 		}

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"time"
 
+	"rhid/internal/sys/nft"
+
 	"github.com/google/nftables"
 	"github.com/google/nftables/expr"
 	"golang.org/x/sys/unix"
@@ -28,24 +30,24 @@ const (
 )
 
 func (w *ruleWriter) writeSelfTest(output func(...clause)) {
-	isTest := clause{w.loadAddress(1, w.source), equals(w.testSource.AsSlice()...)}
-	output(isTest, hasSocket(), w.toTunnel(w.testGateway), w.toLoopback(), drop())
+	isTest := clause{w.loadAddress(1, w.source), nft.Equals(w.testSource.AsSlice()...)}
+	output(isTest, hasSocket(), w.toTunnel(w.testGateway), w.toLoopback(), nft.Drop())
 
 	rule := w.addBaseChain("self-test", nftables.ChainHookPostrouting, lastPriority)
 	record := func(set string, device clause) {
-		rule(isTest, device, protocolIs(unix.IPPROTO_TCP), w.recordSourcePort(set))
+		rule(isTest, device, nft.ProtocolIs(unix.IPPROTO_TCP), w.recordSourcePort(set))
 	}
 	record(toTunnelSet, deviceIs(expr.MetaKeyOIFNAME, Device))
 	record(toLoopbackSet, loopbackIs(expr.MetaKeyOIF))
 	if w.options.VRF != "" { // a packet passes the hooks for the VRF device first
 		rule(isTest, deviceIs(expr.MetaKeyOIFNAME, w.options.VRF), accept())
 	}
-	rule(isTest, drop())
+	rule(isTest, nft.Drop())
 }
 
 func (w *ruleWriter) recordSourcePort(set string) clause {
 	w.addSet(&nftables.Set{Name: set, KeyType: nftables.TypeInetService, Dynamic: true, HasTimeout: true, Timeout: passedTimeout, Size: 1024})
-	return addToSet(clause{loadHeader(1, 0, 2)}, set)
+	return addToSet(clause{nft.LoadHeader(1, 0, 2)}, set)
 }
 
 // selfTest remembers the last result.
@@ -59,10 +61,10 @@ type selfTest struct {
 func (r *reconciler) updateSelfTest() {
 	s := &r.selfTest
 	installed := r.tables.installed
-	if installed.generation == s.generation && time.Since(s.at) < selfTestInterval {
+	if installed.kernel.Generation() == s.generation && time.Since(s.at) < selfTestInterval {
 		return
 	}
-	*s = selfTest{at: time.Now(), generation: installed.generation}
+	*s = selfTest{at: time.Now(), generation: installed.kernel.Generation()}
 	for _, f := range families() {
 		if r.filtersReversePath(f) {
 			s.filtered = append(s.filtered, f.title)
@@ -84,7 +86,7 @@ func (f family) blockedDevices(p plan) (blocked []string) {
 		return nil
 	}
 	for _, output := range []struct{ set, device string }{{toTunnelSet, Device}, {toLoopbackSet, "lo"}} {
-		if passed, err := dumpKeys(f, output.set); err == nil && !slices.Contains(passed, string(port)) {
+		if passed, err := f.tableID().Keys(output.set); err == nil && !slices.Contains(passed, string(port)) {
 			blocked = append(blocked, output.device)
 		}
 	}

@@ -7,6 +7,8 @@ import (
 	"net/netip"
 	"slices"
 
+	"rhid/internal/sys/nft"
+
 	"github.com/google/nftables"
 	"github.com/google/nftables/expr"
 	"golang.org/x/sys/unix"
@@ -21,13 +23,13 @@ const (
 )
 
 func (w *ruleWriter) writeInboundTest(fromTunnelRule func(...clause)) {
-	isTest := append(headerIs(unix.IPPROTO_TCP, 4, []byte(testNumbers[:4])...), loadHeader(1, 8, 4), equals([]byte(testNumbers[4:])...))
+	isTest := append(nft.HeaderIs(unix.IPPROTO_TCP, 4, []byte(testNumbers[:4])...), nft.LoadHeader(1, 8, 4), nft.Equals([]byte(testNumbers[4:])...))
 	if w.plan.conntrack { // unlike a client's packet, the test packet belongs to no connection
 		fromTunnelRule(isTest, clause{&expr.Notrack{}})
 	}
-	fromTunnelRule(isTest, setMark(w.options.Mark, w.options.tunnelMark()), accept())
+	fromTunnelRule(isTest, nft.SetMark(w.options.Mark, w.options.tunnelMark()), accept())
 	rule := w.addBaseChain("inbound-self-test", nftables.ChainHookPrerouting, lastPriority)
-	rule(fromTunnel(), isTest, w.recordSourcePort(fromTunnelSet), drop())
+	rule(fromTunnel(), isTest, w.recordSourcePort(fromTunnelSet), nft.Drop())
 }
 
 // filtersReversePath reports whether a reverse-path filter drops the packets from the tunnel. It returns false if the
@@ -56,7 +58,7 @@ func (r *reconciler) filtersReversePath(f family) bool {
 	port := uint16(rand.Uint32()) | 0x8000
 	fromClient := send(client, port)
 	control := send(f.testGateway, port^1)
-	passed, err := dumpKeys(f, fromTunnelSet)
+	passed, err := f.tableID().Keys(fromTunnelSet)
 	return err == nil && slices.Contains(passed, control) && !slices.Contains(passed, fromClient)
 }
 

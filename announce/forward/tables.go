@@ -3,10 +3,13 @@ package forward
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
 	"time"
+
+	"rhid/internal/sys/nft"
 
 	"github.com/google/nftables"
 	"golang.org/x/sys/unix"
@@ -25,11 +28,11 @@ const (
 type tables struct {
 	options   Options
 	flowLimit uint32
-	session   session
+	session   nft.Session
 	installed *installation
 	unpruned  int // transactions since the last pruning
 
-	mayOwn, tested bool // see ownedTable
+	mayOwn, tested bool // see nft.OwnedTable
 	lacks          missingFeatures
 	damagedAt      time.Time // when another program last changed the rules
 }
@@ -51,12 +54,11 @@ func (m *missingFeatures) learnFrom(err error) bool {
 
 // installation records a transaction and what was read back after it.
 type installation struct {
-	plan       plan
-	at         time.Time
-	names      map[nftables.TableFamily]map[string]bool // chains and sets in use
-	rules      int
-	digest     string
-	generation string // of the host's rule set when the digest last matched
+	plan     plan
+	at       time.Time
+	names    map[nftables.TableFamily]map[string]bool // chains and sets in use
+	contents []nft.Content
+	kernel   *nft.Installation
 }
 
 // ensure replaces the rules if the plan or the kernel's copy has changed.
@@ -64,7 +66,7 @@ func (t *tables) ensure(wanted plan) error {
 	if current := t.installed; current != nil {
 		t.pruneIfDue(wanted)
 		if current.plan.equal(wanted) {
-			if current.isIntact() {
+			if current.kernel.IsIntact() {
 				return nil
 			}
 			t.options.Log.Warn("forwarding rules were changed by another program; restoring them")
@@ -73,7 +75,7 @@ func (t *tables) ensure(wanted plan) error {
 	}
 	if !t.tested {
 		t.tested = true
-		t.mayOwn = t.mayOwn && t.session.supportsOwnership()
+		t.mayOwn = t.mayOwn && t.session.SupportsOwnership()
 	}
 	next, err := t.replace(wanted)
 	if err != nil { // the table may have other flags, or hold incompatible objects
@@ -89,7 +91,7 @@ func (t *tables) ensure(wanted plan) error {
 	}
 	t.installed = next
 	t.unpruned++
-	if next.digest, err = next.readDigest(); err != nil {
+	if next.kernel, err = nft.ReadBack(next.contents...); err != nil {
 		return fmt.Errorf("reading the rules back: %w", err)
 	}
 	return nil
@@ -114,16 +116,16 @@ func (t *tables) pruneIfDue(wanted plan) {
 	}
 }
 
-func (t *tables) replace(wanted plan, deleteFirst ...family) (*installation, error) {
+func (t *tables) replace(wanted plan, deleteFirst ...nft.Table) (*installation, error) {
 	next := &installation{plan: wanted, names: map[nftables.TableFamily]map[string]bool{}}
 	suffix := fmt.Sprintf("%08x", rand.Uint32())
 	flags := uint32(0)
 	if t.mayOwn {
-		flags = ownedTable
+		flags = nft.OwnedTable
 	}
-	err := t.session.commit(flags, func(conn *nftables.Conn) error {
-		for _, f := range deleteFirst {
-			conn.DelTable(f.table())
+	err := t.session.Commit(flags, func(conn *nftables.Conn) error {
+		for _, table := range deleteFirst {
+			conn.DelTable(table.Object())
 		}
 		for _, f := range families() {
 			conn.FlushTable(conn.AddTable(f.table()))
@@ -135,7 +137,8 @@ func (t *tables) replace(wanted plan, deleteFirst ...family) (*installation, err
 				return w.err
 			}
 			next.names[f.id] = w.names
-			next.rules += w.rules
+			constant := slices.DeleteFunc(slices.Sorted(maps.Keys(w.names)), isFilledByPackets)
+			next.contents = append(next.contents, nft.Content{Table: f.tableID(), Names: constant, Rules: w.rules})
 		}
 		return nil
 	})
@@ -146,11 +149,11 @@ func (t *tables) replace(wanted plan, deleteFirst ...family) (*installation, err
 // recreate deletes the tables and writes them again. Like replace it is atomic, but it empties the sets of flows. It
 // closes the tunnel first: a tunnelled packet whose lookup failed in the deleted table would be answered with a reset.
 func (t *tables) recreate(wanted plan) (*installation, error) {
-	existing, _ := existingTables() //nolint:errcheck // the transaction will tell
-	err := t.session.commit(0, func(conn *nftables.Conn) error {
-		for _, f := range existing {
-			closed := slices.Concat(fromTunnel(), drop())
-			conn.InsertRule(&nftables.Rule{Table: f.table(), Chain: &nftables.Chain{Name: "prerouting"}, Exprs: closed})
+	existing, _ := nft.Existing(allTables()...) //nolint:errcheck // the transaction will tell
+	err := t.session.Commit(0, func(conn *nftables.Conn) error {
+		for _, table := range existing {
+			closed := slices.Concat(fromTunnel(), nft.Drop())
+			conn.InsertRule(&nftables.Rule{Table: table.Object(), Chain: &nftables.Chain{Name: "prerouting"}, Exprs: closed})
 		}
 		return nil
 	})
@@ -160,10 +163,10 @@ func (t *tables) recreate(wanted plan) (*installation, error) {
 	return t.replace(wanted, existing...)
 }
 
-// release replaces owned tables (see ownedTable) with ordinary ones, and closes the session. An earlier version of rhid
+// release replaces owned tables (see nft.OwnedTable) with ordinary ones, and closes the session. An earlier version of rhid
 // could not adopt an owned table.
 func (t *tables) release() {
-	defer t.session.close()
+	defer t.session.Close()
 	if t.installed == nil || !t.mayOwn {
 		return
 	}
@@ -197,13 +200,13 @@ func (t *tables) prune() error {
 }
 
 func (t *tables) deleteUnused(list int, nameAttribute uint16, remove func(*nftables.Conn, family, string)) error {
-	return t.session.commit(0, func(conn *nftables.Conn) error {
+	return t.session.Commit(0, func(conn *nftables.Conn) error {
 		for _, f := range families() {
-			objects, err := dumpNamed(f, list, nameAttribute)
+			objects, err := f.tableID().Names(list, nameAttribute)
 			if err != nil {
 				return err
 			}
-			for name := range objects {
+			for _, name := range objects {
 				if !t.installed.names[f.id][name] {
 					remove(conn, f, name)
 				}
@@ -211,36 +214,4 @@ func (t *tables) deleteUnused(list int, nameAttribute uint16, remove func(*nftab
 		}
 		return nil
 	})
-}
-
-func existingTables() (existing []family, err error) {
-	for _, f := range families() {
-		found, err := dumpNamed(f, unix.NFT_MSG_GETTABLE, unix.NFTA_TABLE_NAME)
-		if err != nil {
-			return nil, err
-		}
-		if len(found) > 0 {
-			existing = append(existing, f)
-		}
-	}
-	return existing, nil
-}
-
-func deleteTables(s *session) (removed []string, err error) {
-	existing, err := existingTables()
-	// Without nftables, or the right to use it, rhid cannot have created a table.
-	if errors.Is(err, unix.EPERM) || errors.Is(err, unix.EPROTONOSUPPORT) || errors.Is(err, unix.EINVAL) {
-		return nil, nil
-	}
-	err = errors.Join(err, s.commit(0, func(conn *nftables.Conn) error {
-		for _, f := range existing {
-			conn.DelTable(f.table())
-			removed = append(removed, fmt.Sprintf("nftables table %s %s", f.name, Table))
-		}
-		return nil
-	}))
-	if err != nil {
-		return nil, fmt.Errorf("removing the nftables tables %s: %w", Table, err)
-	}
-	return removed, nil
 }

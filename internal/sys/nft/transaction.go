@@ -1,9 +1,12 @@
-package forward
+// Package nft installs rhid's own nftables tables, notices when another program changes them, and removes them.
+// The packages that own a table write its rules.
+package nft
 
 import (
 	"cmp"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"slices"
 	"syscall"
 
@@ -15,19 +18,19 @@ import (
 const (
 	transactionBufferSize = 32 << 20 // a transaction is one datagram
 
-	// ownedTable is NFT_TABLE_F_OWNER and NFT_TABLE_F_PERSIST (Linux 6.9). Other programs can neither change
+	// OwnedTable is NFT_TABLE_F_OWNER and NFT_TABLE_F_PERSIST (Linux 6.9). Other programs can neither change
 	// nor flush such a table while the socket that made it is open, and it stays when that is closed.
-	ownedTable = 0x2 | 0x4
+	OwnedTable = 0x2 | 0x4
 )
 
-// session commits nftables transactions over one socket. The library cannot set a table's flags, so it only encodes them.
-type session struct {
+// Session commits nftables transactions over one socket. The library cannot set a table's flags, so it only encodes them.
+type Session struct {
 	socket int
 	open   bool
 }
 
-// commit applies what build queues, all or nothing. The tables that it adds get tableFlags.
-func (s *session) commit(tableFlags uint32, build func(*nftables.Conn) error) error {
+// Commit applies what build queues, all or nothing. The tables that it adds get tableFlags.
+func (s *Session) Commit(tableFlags uint32, build func(*nftables.Conn) error) error {
 	batch, err := encodeTransaction(tableFlags, build)
 	if err != nil || batch == nil {
 		return err
@@ -70,7 +73,7 @@ func encodeTransaction(tableFlags uint32, build func(*nftables.Conn) error) (bat
 
 // firstError reads all replies to a transaction and returns the first error; the later errors follow from it. The kernel
 // replies only to errors, and has queued those replies when the send returns.
-func (s *session) firstError() (first error) {
+func (s *Session) firstError() (first error) {
 	buffer := make([]byte, 1<<16)
 	for overflowed := error(nil); ; {
 		n, _, err := unix.Recvfrom(s.socket, buffer, unix.MSG_DONTWAIT)
@@ -94,18 +97,39 @@ func (s *session) firstError() (first error) {
 	}
 }
 
-// supportsOwnership reports whether the kernel accepts the flags of ownedTable. It tries them on a table that is deleted
+// SupportsOwnership reports whether the kernel accepts the flags of OwnedTable. It tries them on a table that is deleted
 // in the same transaction.
-func (s *session) supportsOwnership() bool {
-	return s.commit(ownedTable, func(conn *nftables.Conn) error {
-		conn.DelTable(conn.AddTable(&nftables.Table{Name: Table + "-test", Family: nftables.TableFamilyIPv4}))
+func (s *Session) SupportsOwnership() bool {
+	return s.Commit(OwnedTable, func(conn *nftables.Conn) error {
+		conn.DelTable(conn.AddTable(&nftables.Table{Name: "rhid-test", Family: nftables.TableFamilyIPv4}))
 		return nil
 	}) == nil
 }
 
-func (s *session) close() {
+// Close closes the socket. The next Commit opens another.
+func (s *Session) Close() {
 	if s.open {
 		unix.Close(s.socket)
 		s.open = false
 	}
+}
+
+// Delete removes those of the tables that exist, and describes each.
+func (s *Session) Delete(tables ...Table) (removed []string, err error) {
+	existing, err := Existing(tables...)
+	// Without nftables, or the right to use it, rhid cannot have created a table.
+	if errors.Is(err, unix.EPERM) || errors.Is(err, unix.EPROTONOSUPPORT) || errors.Is(err, unix.EINVAL) {
+		return nil, nil
+	}
+	err = errors.Join(err, s.Commit(0, func(conn *nftables.Conn) error {
+		for _, table := range existing {
+			conn.DelTable(table.Object())
+			removed = append(removed, "nftables table "+table.String())
+		}
+		return nil
+	}))
+	if err != nil {
+		return nil, fmt.Errorf("removing the nftables tables %s: %w", tables[0].Name, err)
+	}
+	return removed, nil
 }
