@@ -3,6 +3,7 @@ package journal
 import (
 	"cmp"
 	"maps"
+	"math"
 	"slices"
 	"time"
 )
@@ -74,13 +75,18 @@ func (l *ledger) account(from, to, knownUntil time.Time) (all []Availability) {
 func (s *serviceLedger) account(whole periods, c coverage) Availability {
 	routeless := s.routeless(whole[0].To)
 	// Probes are also lost while a service's first route spreads. No client was served before, so none has failed.
-	losses := slices.DeleteFunc(s.certainLosses, func(loss Period) bool {
+	precedesFirstRoute := func(loss Period) bool {
 		return len(routeless.overlapping(Period{From: loss.To.Add(-routeSpreads), To: loss.To})) > 0
-	})
-	measured := union(s.failed, losses).without(routeless)
+	}
+	lasting := union(s.failed, slices.DeleteFunc(s.certainLosses, precedesFirstRoute)).without(routeless)
+	brief := union(slices.DeleteFunc(s.briefLosses, precedesFirstRoute)).without(routeless)
+	measured := union(lasting, brief)
 	reported, outdated := splitAtRecovery(union(s.found.failing), measured)
 	_, outdatedDoubts := splitAtRecovery(s.found.unknown, measured)
-	outages := join(union(measured, reported), outageGap).within(c.observed)
+	// Probes passed just before and after a brief loss, as when a distant router learns late of a withdrawal. Such a loss
+	// belongs to the outage beside it, but clients were served in between.
+	failing := union(join(union(lasting, reported), outageGap), brief)
+	outages := join(failing, outageGap).within(c.observed)
 	s.explain(outages)
 
 	doubtful := union(routeless, s.unverifiedLosses).within(c.stateless)
@@ -96,7 +102,12 @@ func (s *serviceLedger) account(whole periods, c coverage) Availability {
 		Unknown: explainUnknown(unknown, union(doubtful, unobserved), unionByCause(s.found.unknown)),
 		Moves:   s.plannedMoves(whole[0], outages),
 	}
-	a.OutageSeconds = periods(a.Outages).seconds()
+	for i := range a.Outages {
+		o := &a.Outages[i]
+		seconds := failing.overlapping(*o).within(periods{*o}).seconds()
+		o.Seconds = math.Round(seconds*1000) / 1000
+		a.OutageSeconds += seconds
+	}
 	a.UnknownSeconds = periods(a.Unknown).seconds()
 	if known := whole.seconds() - a.UnknownSeconds; known > 0.001 {
 		a.Percent = new(max(0, 100*(1-a.OutageSeconds/known)))

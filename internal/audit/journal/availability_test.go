@@ -80,3 +80,17 @@ func TestAvailability(t *testing.T) {
 		}
 	}
 }
+
+// A distant router may drop a route a second after the successor has announced it, and restore it a second later.
+func TestServedTimeBeforeABriefLossIsNotDown(t *testing.T) {
+	dead := Record{Event: control.Event{Time: second(11), Node: "b", Kind: "node", Subject: "a", What: "dead", LastGood: second(10)}}
+	answered := posRecord(15, "b", "service", control.ProbesAnswered)
+	answered.LastGood = second(14)
+	a := AvailabilityOf([]Record{
+		posRecord(0, "a", "daemon", control.Started), posRecord(0, "b", "daemon", control.Started),
+		posRecord(1, "a", "route", "announced"), dead, posRecord(12, "b", "route", "announced"), answered,
+	}, second(0), second(100))[0]
+	if len(a.Outages) != 1 || a.Outages[0].Node != "a" || a.Outages[0].Seconds != 3 || a.OutageSeconds != 3 {
+		t.Errorf("want one outage of a, with 3 s of failure, got %+v", a)
+	}
+}

@@ -33,6 +33,7 @@ type serviceLedger struct {
 	held             []*control.Held // by their start
 	failed           []Period        // by the records of routes, nodes and health checks
 	certainLosses    []Period
+	briefLosses      []Period
 	unverifiedLosses []Period
 	unconfigured     []Period
 	found            foundStates
@@ -42,6 +43,7 @@ type serviceLedger struct {
 type probeLoss struct {
 	Period
 	unverified bool // it may not have affected clients
+	brief      bool // it ended before it was confirmed, so it was no part of a recovery
 }
 
 func newLedger(since time.Time) *ledger {
@@ -168,9 +170,12 @@ func (l *ledger) close(end, knownUntil time.Time) coverage {
 	for _, s := range l.services {
 		for _, loss := range s.losses {
 			loss.To = cmp.Or(loss.To, end)
-			if loss.unverified {
+			switch {
+			case loss.unverified:
 				s.unverifiedLosses = append(s.unverifiedLosses, loss.Period)
-			} else {
+			case loss.brief:
+				s.briefLosses = append(s.briefLosses, loss.Period)
+			default:
 				s.certainLosses = append(s.certainLosses, loss.Period)
 			}
 		}

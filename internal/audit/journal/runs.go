@@ -103,7 +103,7 @@ func (n *run) trackProbes(r *Record, s *serviceLedger) {
 		n.lost[r.Service] = loss
 		s.losses = append(s.losses, loss)
 	case r.What == control.ProbesAnswered && !r.LastGood.IsZero():
-		s.losses = append(s.losses, &probeLoss{Period: Period{From: r.LastGood, To: r.Time, Cause: r.Detail}})
+		s.losses = append(s.losses, &probeLoss{Period: Period{From: r.LastGood, To: r.Time, Cause: r.Detail}, brief: true})
 	case ongoing == nil:
 	case r.What == control.ProbesUnverified:
 		ongoing.unverified = true

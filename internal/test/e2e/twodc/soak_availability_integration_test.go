@@ -3,6 +3,7 @@
 package twodc
 
 import (
+	"cmp"
 	"encoding/json"
 	"slices"
 	"time"
@@ -86,7 +87,8 @@ func merged(periods []journal.Period, gap time.Duration) (out []journal.Period) 
 func lengthWithin(whole journal.Period, parts []journal.Period) (length time.Duration) {
 	for _, p := range parts {
 		if !p.From.Before(whole.From) && !p.To.After(whole.To) {
-			length += p.To.Sub(p.From)
+			// A reported outage may include a time in which clients were served, which its Seconds leave out.
+			length += cmp.Or(time.Duration(p.Seconds*float64(time.Second)), p.To.Sub(p.From))
 		}
 	}
 	return length.Round(time.Millisecond)
