@@ -100,6 +100,9 @@ type ServiceState struct {
 	// missing, and not merely hidden behind a better route of another node.
 	Undelivered bool `json:"undelivered,omitempty"`
 
+	// Readiness is nil unless the sender tests itself with standby probes. The value must not be modified.
+	Readiness *Readiness `json:"standby_probes,omitempty"`
+
 	// Attempt is the sender's part in a recovery, or nil if it has none. The value must not be modified.
 	Attempt *Attempt `json:"attempt,omitempty"`
 

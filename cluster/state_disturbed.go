@@ -13,7 +13,8 @@ import (
 func (s ServiceState) disturbed() bool {
 	troubled := func(p Path) bool { return p.Unreachable || p.Filtered || p.Service == ServiceRefused }
 	moving := s.Handover != HandoverNone || s.Code == services.CodeSteppedDown || s.TakesBackFrom != "" || s.Attempt != nil
-	return moving || len(s.Clients) > 0 || slices.ContainsFunc(s.SpotChecks, SpotCheck.IsFailure) || slices.ContainsFunc(s.Paths, troubled)
+	hasClientVerdict := len(s.Clients) > 0 || slices.ContainsFunc(s.SpotChecks, SpotCheck.IsFailure)
+	return moving || hasClientVerdict || s.Readiness.IsBlocked() || slices.ContainsFunc(s.Paths, troubled)
 }
 
 // disturbedIndex caches which of an immutable set of services are disturbed.

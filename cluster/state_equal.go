@@ -15,7 +15,7 @@ func SameServiceState(s, o ServiceState) bool {
 }
 
 func sameClients(s, o *ServiceState) bool {
-	sameListeners := slices.Equal(s.NoListener, o.NoListener) && s.Listens == o.Listens
+	sameListeners := slices.Equal(s.NoListener, o.NoListener) && s.Listens == o.Listens && sameReadiness(s.Readiness, o.Readiness)
 	return s.Serving == o.Serving && slices.Equal(s.Clients, o.Clients) && slices.Equal(s.SpotChecks, o.SpotChecks) && sameListeners
 }
 

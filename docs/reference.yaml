@@ -34,6 +34,8 @@ cluster:
   path_probes: true
   # UDP port of path probes, the same on every node (default 7847)
   probe_port: 7847
+  # test whether each standby would accept clients; adds kernel rules
+  standby_probes: false
   # how long probes must be lost before a move (default 2s)
   loss_time: 2s
   # handover verification timeout (default 35s)

@@ -53,6 +53,7 @@ rsyslog-gnutls  /usr/share/doc/rsyslog-gnutls/copyright
 snmptrapd       snmptrapd
 iproute2        ip
 iproute2        ss
+iptables        iptables-legacy
 nftables        nft
 tcpdump         tcpdump
 iputils-ping    ping

@@ -197,6 +197,8 @@ type Effect struct {
 	NoQuorum bool `json:"no_quorum,omitempty"` // a standby could serve it, but partition: quorum forbids the takeover
 
 	Recovery *Recovery `json:"recovery,omitempty"` // of a service that moves; filled in by callers that have the configuration
+
+	Blocked []string `json:"blocked,omitempty"` // a sentence for each node of After that standby probes have found blocked
 }
 
 // Outlook is the predicted impact of failures on all services.

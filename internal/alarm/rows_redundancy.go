@@ -199,6 +199,34 @@ func redundancyRows() []Row {
 			},
 		},
 		{
+			Code: "standby-blocked", Severity: Warning, Scope: ClusterWide, Headline: ReducedRedundancy, FromDrift: true,
+			Follows: []Rule{{SameServiceAndNode, []string{"stepped-down"}}},
+			Grade:   GradeProblem, Command: explainService,
+			English: Text{
+				Title: "A standby would not accept clients",
+				Meaning: "Standby probes show that the node's firewall drops a port of the service, or that nothing listens there. " +
+					"The node keeps its place in the takeover order, so the next failover may lead to it and fail.",
+				Advice: "Compare the node's firewall and listeners with those of the active node. Drain it until it is repaired.",
+			},
+			Chinese: Text{
+				Title:   "备节点无法接受客户端",
+				Meaning: "备节点探测表明该节点的防火墙丢弃了服务的某个端口，或该端口无人监听。它在接管次序中的位置不变，下次切换可能因此失败。",
+				Advice:  "将该节点的防火墙和监听端口与主节点比较；修复之前先将其排空。",
+			},
+			Variants: []Variant{{
+				Cause: CauseHostFirewall, Grade: GradeProblem,
+				Command: "nft list ruleset # on that node; admit the port as the active node does",
+				English: "Open the port for the VIP in that node's firewall, as on the active node.",
+				Chinese: "参照主节点，在该节点的防火墙上为 VIP 放行此端口。",
+			}, {
+				Cause: CauseNoListener, Grade: GradeProblem,
+				Command: "ss -ltunp # on that node; have the load balancer listen on the VIP, or on all addresses",
+				English: "Have that node's load balancer listen on the port, at the VIP or at all addresses.",
+				Chinese: "让该节点的负载均衡器在 VIP 或所有地址上监听此端口。",
+			}},
+			Links: []string{"how-to/standbys.md"},
+		},
+		{
 			Code: "check-warning", Severity: Warning, Scope: OneNode, Headline: Healthy, FromDrift: false,
 			Follows: nil,
 			Grade:   GradeWarning, Command: readRunbook,

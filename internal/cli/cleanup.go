@@ -10,6 +10,7 @@ import (
 	"rhid/announce/forward"
 	"rhid/announce/kernel"
 	"rhid/internal/config"
+	"rhid/internal/standbyprobe"
 )
 
 type cleanupFlags struct {
@@ -32,7 +33,7 @@ prints what it removed. Protocol number and label come from the configuration;
 if it is unusable, from the defaults. Flags override both.
 
 Also removes the tunnel and the rules of keep_connections, which ends the
-connections that this host retains.
+connections that this host retains, and the rules of standby probes.
 
 A running daemon would restore them within a second: stop it first. The exit
 status is 0 when nothing is left, and 1 when something could not be removed.`,
@@ -48,7 +49,8 @@ status is 0 when nothing is left, and 1 when something could not be removed.`,
 				removed = append(removed, tunnel...)
 				err = errors.Join(err, tunnelErr)
 			}
-			return reportCleanup(newPage(cmd), removed, err)
+			standby, standbyErr := standbyprobe.Cleanup()
+			return reportCleanup(newPage(cmd), append(removed, standby...), errors.Join(err, standbyErr))
 		},
 	})
 	cmd.Flags().StringVarP(&f.config, "config", "c", defaultConfig, "configuration file")

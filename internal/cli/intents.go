@@ -22,6 +22,7 @@ type overrideFlags struct {
 	wait time.Duration
 
 	waitConnections time.Duration // of drain
+	asks            bool          // it is a drain without --yes
 }
 
 // command makes cmd submit the override that intent builds from its arguments. names supplies the completions, and is
@@ -52,13 +53,15 @@ func (a *overrideFlags) send(cmd *cobra.Command, i control.Intent) error {
 	i.For = checks.Millis(a.last)
 	a.wait = cmp.Or(a.wait, a.waitConnections)
 	c := client(cmd)
-	var before control.Status
-	var err error
-	if i.Clear || a.wait != 0 { // only when needed: fetching the status of thousands of services would delay the override
-		if before, err = c.Status(cmd.Context()); err != nil {
+	before, err := c.Status(cmd.Context())
+	if i.Clear || a.wait != 0 { // Any other override needs the status only for a warning, and must not fail without it.
+		if err != nil {
 			return err
 		}
 		warnOfForwardingFaults(cmd, &before)
+	}
+	if err := warnOfBlockedStandbys(cmd, &before, i, a.asks); err != nil {
+		return err
 	}
 	if err := c.Intend(cmd.Context(), i); err != nil {
 		return err
@@ -184,13 +187,14 @@ service has keep_connections. Then they stay on the drained node: --wait says ho
 many remain, and --wait-connections waits until they have closed.`,
 		Args: cobra.ExactArgs(1),
 	}
-	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "on a terminal, do not ask before a service is withdrawn from all nodes")
+	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "on a terminal, do not ask before a service is withdrawn, or goes to a blocked standby")
 	var a overrideFlags
 	cmd.Flags().DurationVar(&a.waitConnections, "wait-connections", 0, "after the routes have moved, wait this long for connections to close")
 	return a.command(cmd, true, subjects, func(args []string) (control.Intent, error) {
 		if a.waitConnections < 0 {
 			return control.Intent{}, usagef("--wait-connections %s is negative; give a time limit such as 30m", a.waitConnections)
 		}
+		a.asks = !yes
 		err := validateSubject(args[0])
 		if err == nil && !yes {
 			err = confirmServiceDrain(cmd, args[0])

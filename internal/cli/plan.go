@@ -25,7 +25,8 @@ several fail together. --each goes through all nodes or sites, one after the
 other. With --config the plan is made from the file alone, with every node healthy;
 otherwise from the state of the cluster as the daemon knows it. For each service that
 moves it estimates how long clients would wait. The exit status
-is 1 when a service or a DNS name would be lost or a node would be over its capacity.`,
+is 1 when a service or a DNS name would be lost, a service would move to a standby
+that standby probes have found blocked, or a node would be over its capacity.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if (len(fail) == 0) == (each == "") {
@@ -136,7 +137,7 @@ func showPlans(cmd *cobra.Command, cases [][]string, foresee forecast) error {
 		}
 		all = append(all, o)
 		losesName := slices.ContainsFunc(o.Names, func(e services.NameEffect) bool { return e.Lost })
-		losesService := slices.ContainsFunc(o.Services, func(e services.Effect) bool { return e.Lost })
+		losesService := slices.ContainsFunc(o.Services, func(e services.Effect) bool { return e.Lost || e.Blocked != nil })
 		if len(o.Full) > 0 || losesName || losesService {
 			bad = true
 		}
@@ -167,6 +168,8 @@ func printOutlook(w page, o services.Outlook) {
 			note = "no standby takes over: partition: quorum needs a majority"
 		case e.Lost:
 			note = "LOST: no node is left to announce it"
+		case e.Blocked != nil:
+			note = "BLOCKED: " + strings.Join(e.Blocked, "; ")
 		case e.Moves && e.OneSite:
 			note = "moves, and only one site is left that can serve it"
 		case e.Moves:

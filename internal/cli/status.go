@@ -19,7 +19,7 @@ import (
 func newStatusCmd() *cobra.Command {
 	var watch bool
 	cmd := withSocketFlag(withOutputFlag(&cobra.Command{
-		Use:   "status [services|routes|paths|neighbours|nodes|names]",
+		Use:   "status [services|standbys|routes|paths|neighbours|nodes|names]",
 		Short: "Show the services, alarms, nodes, routes and sessions",
 		Long: `Shows the state of each service: up, degraded (served, but without a standby or not
 everywhere), down or unverified. The alarms follow, each with those that it explains
@@ -31,11 +31,13 @@ has an alarm.
 unfinished handovers. A service is "unverified" while neither a probe nor a client shows
 that each of its ports works; its note says what is missing.
 
+"standbys" shows whether each standby would accept clients, with cluster.standby_probes.
+
 "names" shows the DNS server, and the state of each site for each steered name.
 
 In shadow mode, "services" compares each election with the real active node.`,
 		Args:      cobra.MatchAll(cobra.MaximumNArgs(1), cobra.OnlyValidArgs),
-		ValidArgs: []string{"services", "routes", "paths", "neighbours", "nodes", "names"},
+		ValidArgs: []string{"services", "standbys", "routes", "paths", "neighbours", "nodes", "names"},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			c := client(cmd)
 			if watch {
@@ -115,6 +117,12 @@ func printStatus(p page, s control.Status, parts []string, now time.Time) {
 	}
 	if s.Shadow != nil { // it has no paths, routes or sessions
 		return
+	}
+	if show("standbys") {
+		printStandbys(p, s.Services, !all)
+	}
+	if !all && show("standbys") && !slices.ContainsFunc(s.Services, func(s control.Service) bool { return s.Readiness != nil }) {
+		p.say("no standby is tested: none is running, or cluster.standby_probes is not set")
 	}
 	if show("paths") {
 		printPaths(p, s.Services, !all)

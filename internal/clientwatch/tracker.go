@@ -152,7 +152,7 @@ func (t *tracker) packet(p *capture.Packet, dir direction, now time.Time) {
 	actual := Port{Number: server.Port(), UDP: p.Protocol == unix.IPPROTO_UDP}
 	port := v.listed(actual)
 	t.pacer.add(class{prefix: v.prefix.Masked(), port: port, phase: ph})
-	if dir == toServer {
+	if dir == toServer && !probemark.IsStandbyProbe(p) {
 		v.packets = true
 		v.reached = true
 		v.noteSender(port, senderOf(p))

@@ -58,6 +58,8 @@ type Cluster struct {
 	PathProbes bool `yaml:"path_probes" default:"true" doc:"verify with UDP probes which node each VIP is routed to"`
 	ProbePort  int  `yaml:"probe_port" default:"7847" min:"1" max:"65535" doc:"UDP port of path probes, the same on every node"`
 
+	StandbyProbes bool `yaml:"standby_probes" since:"0.6" doc:"test whether each standby would accept clients; adds kernel rules"`
+
 	LossTime time.Duration `yaml:"loss_time" since:"0.4" default:"2s" min:"300ms" max:"1m" doc:"how long probes must be lost before a move"`
 
 	ConvergenceTime    time.Duration `yaml:"convergence_time" default:"35s" min:"1s" max:"10m" doc:"handover verification timeout"`

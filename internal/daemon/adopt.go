@@ -76,6 +76,9 @@ func (l *loop) setModel(m *model.Model) {
 	if l.d.prober != nil {
 		l.d.prober.Configure(m.ProbeSettings())
 	}
+	if l.d.standby != nil {
+		l.d.standby.Configure(standbyProbeSettings(m))
+	}
 }
 
 // pruneRemovedVIPs takes VIPs that are no longer configured off the backends once they are withdrawn,

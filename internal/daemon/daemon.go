@@ -15,6 +15,7 @@ import (
 	"rhid/internal/config"
 	"rhid/internal/dns/latency"
 	"rhid/internal/pathprobe"
+	"rhid/internal/standbyprobe"
 	"rhid/internal/sys/beat"
 	"rhid/internal/sys/conncount"
 	"rhid/internal/sys/state"
@@ -69,6 +70,7 @@ type Daemon struct {
 	cluster   *cluster.Cluster      // nil with a single node
 	drains    *singleNodeDrainStore // nil in a cluster
 	prober    *pathprobe.Prober     // nil without path probes
+	standby   *standbyprobe.Prober  // nil without path probes, and in a simulation
 	clients   Clients               // nil without path probes
 
 	journal       *events

@@ -71,7 +71,7 @@ func newLoop(d *Daemon, m *model.Model) *loop {
 	paths, _ := state.LoadJSON[[]cluster.ProbedSites](d.state, pathsFile)
 	l.engine = failover.New(m, failover.Options{
 		Version: d.opts.Version, Holds: holds, StepDowns: stepDowns, Chains: chains, OpenPaths: paths,
-		PathProbes: d.prober != nil, ClientWatch: d.clients != nil,
+		PathProbes: d.prober != nil, ClientWatch: d.clients != nil, StandbyProbes: d.standby != nil,
 	}, now)
 	return l
 }
@@ -138,6 +138,8 @@ func (l *loop) nextTurn(ctx context.Context, changed changeSignals, stop, reload
 		return func() { l.step(failover.ProbesChanged(l.d.prober.Collect())) }
 	case <-changed.clients:
 		return func() { l.step(l.engine.WithFullServers(l.d.clients.Collect())) }
+	case round := <-changed.standbyRounds:
+		return func() { l.step(failover.StandbyTested(round)) }
 	case <-changed.receivedRoutes:
 		return func() { l.step(l.observeReceivedRoutes()) }
 	case <-changed.bfd:

@@ -11,11 +11,14 @@ import (
 	"rhid/internal/api/report"
 	"rhid/internal/failover"
 	"rhid/internal/failover/observed"
+	"rhid/internal/standbyprobe"
 )
 
 // changeSignals receive a value when a backend's state changes. Those of absent backends are nil.
 type changeSignals struct {
 	cluster, receivedRoutes, kernelRoutes, probes, clients, bfd <-chan struct{}
+
+	standbyRounds <-chan standbyprobe.Round
 }
 
 func (d *Daemon) changeSignals() changeSignals {
@@ -32,6 +35,9 @@ func (d *Daemon) changeSignals() changeSignals {
 	}
 	if d.clients != nil {
 		signals.clients = d.clients.Changed()
+	}
+	if d.standby != nil {
+		signals.standbyRounds = d.standby.Rounds()
 	}
 	if d.bfd != nil {
 		signals.bfd = d.bfd.Changes()

@@ -47,6 +47,9 @@ func (d *Daemon) openProber(m *model.Model, closers *teardown) {
 			Cluster: conf.Name, Self: m.Self.Name, Keys: d.cluster.GossipKeys, Network: network, Log: d.log, Align: d.phase.Next,
 		})
 	}
+	if host, isReal := network.(*pathprobe.Host); isReal {
+		d.openStandbyProber(m, host)
+	}
 }
 
 func (l *loop) applyProbeEffects(effects *failover.Effects) {
@@ -61,6 +64,9 @@ func (l *loop) applyProbeEffects(effects *failover.Effects) {
 	}
 	if effects.WatchClients != nil && l.d.clients != nil {
 		l.d.clients.Watch(effects.WatchClients)
+	}
+	if effects.RetestStandby && l.d.standby != nil {
+		l.d.standby.Retest()
 	}
 	if effects.OpenPaths != nil {
 		l.d.state.PutJSON(pathsFile, effects.OpenPaths)

@@ -91,6 +91,7 @@ func (q *queries) Foresee(ctx context.Context, failures []string) (services.Outl
 	if err != nil {
 		return services.Outlook{}, err
 	}
+	status.AddBlockedStandbys(&out)
 	cfg.AddRecovery(&out, doctor.WithoutPathProbes(&status))
 	out.Names, err = steering.Forecast(cfg, before, after, reports)
 	return out, err

@@ -137,6 +137,9 @@ func (d *Daemon) startTasks(m *model.Model, task taskStarter) {
 	if d.prober != nil {
 		task("path probes", d.prober.Run)
 	}
+	if d.standby != nil {
+		task("standby probes", d.standby.Run)
+	}
 	if d.clients != nil {
 		task("client watch", d.clients.Run)
 	}

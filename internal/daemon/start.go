@@ -116,6 +116,9 @@ func (d *Daemon) createParts(self string) {
 		askArchive: d.journals.answerArchive,
 		askLatency: func(_ context.Context, _, request string) ([]byte, error) { return d.latency.Load().Answer(request) },
 	}
+	if d.standby != nil {
+		d.answerers[askStandbyProbes] = func(_ context.Context, _, request string) ([]byte, error) { return d.standby.Answer(request) }
+	}
 }
 
 // join enters the cluster. Nothing is published before the first decision.

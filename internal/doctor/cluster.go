@@ -27,6 +27,7 @@ func Configuration(cfg *config.Config, node, file string) []control.Finding {
 		r.warn("config", "rhid config check "+Quote(file), "%v", warning)
 	}
 	suggestProtection(&r, cfg)
+	suggestStandbyProbes(&r, cfg)
 	var failedCheck, silentHost slowestOutage
 	for _, s := range cfg.Parts() {
 		if len(s.Order) < 2 {
@@ -144,6 +145,7 @@ func Cluster(status *control.Status, cfg *config.Config, differences map[string]
 		}
 	}
 	reportMissingPathProbes(&r, status, cfg)
+	reportUntestedStandbys(&r, status)
 	return r.public()
 }
 

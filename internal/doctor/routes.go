@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"rhid/internal/pathprobe"
+	"rhid/internal/standbyprobe"
 	"rhid/internal/sys/ipaddr"
 	"rhid/internal/sys/probemark"
 	"rhid/internal/sys/sockets"
@@ -138,7 +139,7 @@ func listRules(family int, in vrf.Device) []netlink.Rule {
 func (h *Host) mayMatchReplies(rule *netlink.Rule, vip netip.Addr) bool {
 	byDevice := cmp.Or(rule.IifName, "lo") == "lo" && (rule.OifName == "" || rule.OifName == string(h.vrf.Name))
 	fromVIP := byDevice && (rule.Src == nil || ipaddr.PrefixOf(rule.Src).Contains(vip))
-	if rule.Table == unix.RT_TABLE_LOCAL {
+	if rule.Table == unix.RT_TABLE_LOCAL || standbyprobe.IsRoutingRule(*rule) {
 		return false
 	}
 	if rule.Invert { // an inverted rule matches the replies that fail any of its conditions

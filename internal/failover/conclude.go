@@ -42,11 +42,12 @@ func (e *Engine) conclude(s *service, d *services.Decision, views map[string]ser
 		e.carryOut(s, &old, views)
 	}
 
-	// 6. Check the clients of the ports that no probe speaks for, and update the alarms.
+	// 6. Check the clients of the ports that no probe speaks for, judge the standby probes, and update the alarms.
 	if isCandidate && e.opts.ClientWatch {
 		s.updateSpotChecks()
 		e.requestLooks(s, watchChanged)
 	}
+	e.updateReadiness(s)
 	e.trackAlarms(s)
 
 	// 7. Tell the peers: by gossip, and by routed answers those that gossip does not reach.

@@ -35,6 +35,8 @@ type Options struct {
 	OpenPaths   []cluster.ProbedSites        // the last Effects.OpenPaths before the restart
 	PathProbes  bool                         // this node sends and answers path probes
 	ClientWatch bool                         // the caller answers Effects.WatchClients, with ClientsObserved
+
+	StandbyProbes bool // the caller sends StandbyTested while cluster.standby_probes is set
 }
 
 // Engine wires the stages together, and owns their state and timers. It is not safe for concurrent use.
@@ -97,6 +99,8 @@ type Effects struct {
 	WatchClients map[netip.Prefix]clientwatch.Request
 	// Recount asks the forwarder for a new count of the connections.
 	Recount bool
+	// RetestStandby asks for a round of standby probes soon.
+	RetestStandby bool
 	// ProbeRates has the VIPs whose probe rate has changed.
 	ProbeRates map[netip.Prefix]pathprobe.Rate
 	// ReverseProbes has the changed arguments of pathprobe.Prober.SetReverse.

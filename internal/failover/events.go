@@ -233,6 +233,7 @@ func (e *Engine) applyLivenessChanges(old *cluster.View) {
 		case cluster.Dead:
 			e.node.Record(slog.LevelWarn, status.NodeChanged(*peer))
 		case cluster.Alive:
+			e.effects.RetestStandby = true // It may be the only peer on this node's link.
 			e.node.Record(slog.LevelInfo, status.NodeChanged(*peer))
 			for _, s := range e.local {
 				s.export.Timers.PeerReturned(peer)

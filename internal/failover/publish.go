@@ -17,6 +17,9 @@ func (e *Engine) resetPublished() {
 	if e.opts.PathProbes {
 		e.node.Published.Capabilities = append(e.node.Published.Capabilities, cluster.CapabilityPathProbes)
 	}
+	if e.opts.StandbyProbes {
+		e.node.Published.Capabilities = append(e.node.Published.Capabilities, cluster.CapabilityStandbyProbes)
+	}
 	if m.Config.DNS != nil {
 		e.node.Published.Capabilities = append(e.node.Published.Capabilities, cluster.CapabilityDNSRestart)
 	}
@@ -75,6 +78,7 @@ func (s *service) published(phase Phase) cluster.ServiceState {
 		Serving:     s.servesClients(),
 		Clients:     s.clients.published.Evidence,
 		SpotChecks:  s.spotChecks.Published(),
+		Readiness:   s.readiness.Published(),
 		NeverFailed: s.state.Code == services.CodeFailback && s.fitness.Tracker.Starting(),
 		NoListener:  s.listeners.missing,
 		Listens:     s.listeners.allListen,

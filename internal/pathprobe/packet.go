@@ -99,7 +99,7 @@ func parseServicePacket(packet []byte) (s ServicePacket, ok bool) {
 	}
 	s.Server = to
 	request, valid := capture.ParseAny(packet)
-	return s, ok && valid && probemark.IsProbe(&request)
+	return s, ok && valid && probemark.IsProbe(&request) && !probemark.IsStandbyProbe(&request)
 }
 
 func parseSegment(tcp []byte) (ServicePacket, bool) {

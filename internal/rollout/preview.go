@@ -34,7 +34,25 @@ func (r *Rollout) preview(plan *Plan) (err error) {
 		plan.Steps = append(plan.Steps, Step{Node: n.Node, Action: action})
 	}
 	r.protectRemovals(plan)
+	r.warnOfBlockedStandbys(plan)
 	return nil
+}
+
+// warnOfBlockedStandbys names the standbys that would fail if a step of the rollout moved a service there.
+// All nodes know the same about them, so one running node is enough.
+func (r *Rollout) warnOfBlockedStandbys(plan *Plan) {
+	running := slices.IndexFunc(r.nodes, func(n *node) bool { return n.Role == roleUpdate })
+	if running < 0 {
+		return
+	}
+	var blocked []string
+	status := r.nodes[running].host.Status
+	for i := range status.Services {
+		blocked = append(blocked, status.Services[i].BlockedStandbys(func(string) bool { return true })...)
+	}
+	if blocked != nil {
+		plan.warn("if a step moves a service, " + shortList(blocked))
+	}
 }
 
 // hasFiles reports whether a node already has all its files, so that none would be written.

@@ -138,6 +138,8 @@ type Service struct {
 	Standbys         int  `json:"standbys,omitempty"`          // nodes that can take it over
 	StandbysExpected int  `json:"standbys_expected,omitempty"` // how many there would be if no node had failed
 
+	Readiness []Readiness `json:"standby_probes,omitempty"` // of the standbys, with cluster.standby_probes
+
 	Holders []Holder             `json:"holders"` // on all nodes, best first
 	VIPs    []announce.VIPStatus `json:"vips"`
 

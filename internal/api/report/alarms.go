@@ -32,6 +32,7 @@ func (s *Snapshot) Raised() []control.Alarm {
 		out = append(out, drainAlarms(r, s.Now)...)
 		if disturbed[r.Model.Name] || slices.ContainsFunc(r.SpotChecks, cluster.SpotCheck.IsFailure) {
 			out = append(out, s.pathAlarms(r)...)
+			out = append(out, s.blockedStandbyAlarms(r)...)
 		}
 	}
 	for _, v := range s.VIPs {

@@ -188,7 +188,6 @@ func (s *Snapshot) failingSince(r *Service) time.Time {
 // weaknessOf says what a service lacks in redundancy, or returns "".
 func (s *Snapshot) weaknessOf(r *Service, holders []control.Holder) string {
 	active := len(slices.DeleteFunc(slices.Clone(holders), func(h control.Holder) bool { return !h.Reached() }))
-	standsBy := func(c services.Candidate) bool { return c.Alive && !c.Chosen && c.Fitness >= services.Trial }
 	switch {
 	case active == 0:
 		return "no router has a session"
@@ -196,6 +195,8 @@ func (s *Snapshot) weaknessOf(r *Service, holders []control.Holder) string {
 		return fmt.Sprintf("%d of %d nodes are active", active, r.Plan.Wanted)
 	case active == 1 && len(r.Plan.Candidates) > 1 && !slices.ContainsFunc(r.Plan.Candidates, standsBy):
 		return "no standby"
+	case active == 1 && s.hasOnlyBlockedStandbys(r):
+		return "every standby is blocked"
 	case slices.ContainsFunc(s.handovers(r), func(h control.Handover) bool { return h.State == string(cluster.HandoverBackup) }):
 		return "a site uses a backup route"
 	}

@@ -63,6 +63,7 @@ func (s *Snapshot) service(r *Service, vips []announce.VIPStatus) control.Servic
 		Description: r.Model.Conf.Description, Connections: s.connections(r), KeepConnections: r.Model.Conf.KeepConnections,
 		Remote: r.Remote, Standbys: r.Redundancy.Standbys, StandbysExpected: r.Redundancy.StandbysExpected,
 	}
+	out.Readiness = s.readiness(r)
 	out.Recovery = s.recovery(r)
 	for _, c := range d.Candidates {
 		if c.Node == s.Model.Self.Name { // the candidate's fitness includes operator overrides

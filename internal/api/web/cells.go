@@ -21,6 +21,7 @@ type cell struct {
 	// Clients says how the clients fare at a node that announces the service, or at which they fail. Otherwise it is empty.
 	Clients     control.Delivery
 	Connections control.Connections
+	Readiness   *control.Readiness // nil unless the node is a standby, and standby probes are on
 }
 
 // Class returns the cell's CSS classes.
@@ -56,6 +57,11 @@ func (v *view) cells(e *control.Explanation, perSite bool) []cell {
 	markCandidates(at, e, perSite)
 	markHolders(at, &e.Service)
 	markClients(at, &e.Service)
+	for i := range e.Service.Readiness {
+		if r := &e.Service.Readiness[i]; at[r.Node] != nil && at[r.Node].Role != control.RoleFailed {
+			at[r.Node].Readiness = r
+		}
+	}
 	return out
 }
 

@@ -127,7 +127,14 @@ func (e exposition) states(st *control.Status) {
 	state := e.gauge("service_state", "State for clients: up, degraded, down or unverified. Always 1.", "service", "state")
 	role := e.gauge("service_role", "This node's role: active, standby, handing over, held down, drained or failed. Always 1.",
 		"service", "role")
+	readiness := e.gauge("service_standby_readiness", "Whether this node, as a standby, is ready, blocked or untested, and why. Always 1.",
+		"service", "state", "reason")
 	for i := range st.Services {
+		for _, r := range st.Services[i].Readiness {
+			if r.Node == st.Node {
+				readiness.set(1, st.Services[i].Name, string(r.State), r.Reason)
+			}
+		}
 		if s := &st.Services[i]; s.State != "" {
 			state.set(1, s.Name, string(s.State))
 		}

@@ -161,10 +161,12 @@ func (m *Model) newNeighbour(r config.Router) (bgp.Neighbour, error) {
 // NeedsRestart returns an error if the new model changes a setting that cannot change at run time.
 func (m *Model) NeedsRestart(now *Model) error {
 	old := m
+	cluster := old.Config.Cluster
+	cluster.StandbyProbes = now.Config.Cluster.StandbyProbes // A reload can change this key.
 	switch {
 	case (old.BGP == nil) != (now.BGP == nil):
 		return errors.New("the BGP speaker cannot be added or removed at run time: restart the daemon")
-	case old.Config.Cluster != now.Config.Cluster, (len(old.Nodes) > 1) != (len(now.Nodes) > 1), old.Self.Address != now.Self.Address:
+	case cluster != now.Config.Cluster, (len(old.Nodes) > 1) != (len(now.Nodes) > 1), old.Self.Address != now.Self.Address:
 		return errors.New("cluster, and the node's address, cannot change at run time: restart the daemon")
 	case old.VRF != now.VRF:
 		return errors.New("vrf cannot change at run time: restart the daemon")

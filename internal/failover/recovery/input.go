@@ -61,6 +61,8 @@ type Repairs struct {
 	Service int
 	// Listener counts how often a missing listening socket has come back.
 	Listener int
+	// Firewall counts how often standby probes, which the host had dropped ever since a step-down, have passed again.
+	Firewall int
 }
 
 // Evidence is what the probes of all nodes, and this node's clients, show.

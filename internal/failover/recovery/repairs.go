@@ -8,14 +8,15 @@ package recovery
 //
 // It ends when its cause is seen to have ended, and no timer ends it. One sign is the return of what may have made this node fail: a
 // missing listener, unless the clients got no answer at all; its health, if the packets got to the host; otherwise a BGP session,
-// or a link that did not work. The others are that the service works at this node again, and that the failure has ended at the
+// or a link that did not work. Another is that standby probes pass a firewall that had dropped them since the step-down.
+// The others are that the service works at this node again, and that the failure has ended at the
 // node to which it followed the service.
 // The node then starts a hold-down, so the fail-back policy decides whether it gets the service back.
 //
 // Without this rule, a repaired node would remain a last resort, or the service would fail back to a node that is still broken.
 //
 // Scripts: failed-move-not-repeated, proxy-restart-ends-step-down, silent-link-with-gossip, flap-repairs-no-black-hole,
-// listener-repairs-no-black-hole.
+// listener-repairs-no-black-hole, standby-probe-ends-step-down.
 func (t *transition) causeHasEnded() bool {
 	return t.isRepaired() || t.worksHere() || t.hasEndedAtFollower()
 }
@@ -26,6 +27,9 @@ func (t *transition) isRepaired() bool {
 	current := t.in.Repairs
 	atFailure := t.seen.repairsAtFailure
 	if t.AwaitsListener() && current.Listener != atFailure.Listener {
+		return true
+	}
+	if t.SteppedDown() && current.Firewall != atFailure.Firewall {
 		return true
 	}
 	if t.StepDown.Arrived {

@@ -128,6 +128,16 @@ const (
 	CountInterval = 5 * time.Second
 )
 
+// Standby probes.
+const (
+	// StandbyInterval is how often a node tests its ports.
+	StandbyInterval = 15 * time.Second
+	// StandbyRetest is the wait before a new failure is tested again. A reload of firewalld is usually shorter.
+	StandbyRetest = 2 * time.Second
+	// StandbyComparison is how long a standby must differ from the active node, so that both have been tested since a change.
+	StandbyComparison = StandbyInterval + StandbyRetest + 3*time.Second
+)
+
 // Drills.
 const (
 	// DrillLead delays the failure until every node knows of the drill. A withdrawal can outrun gossip.

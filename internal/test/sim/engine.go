@@ -21,6 +21,7 @@ import (
 	"rhid/internal/failover/export"
 	"rhid/internal/failover/observed"
 	"rhid/internal/failover/recovery"
+	"rhid/internal/failover/timing"
 	"rhid/internal/pathprobe"
 )
 
@@ -61,6 +62,7 @@ type node struct {
 	engine                 *failover.Engine
 	prober                 *pathprobe.Prober
 	engineWake, proberWake time.Time
+	standbyRoundDue        time.Time
 	checksDue              time.Time
 	pausedAt               time.Time
 	view                   cluster.View
@@ -111,13 +113,14 @@ func (e *engines) Start(h *Host) {
 		})
 		n.prober.Configure(m.ProbeSettings())
 	}
-	opts := failover.Options{PathProbes: n.prober != nil, ClientWatch: true}
+	opts := failover.Options{PathProbes: n.prober != nil, ClientWatch: true, StandbyProbes: n.prober != nil}
 	opts.Holds = e.holds[h]
 	opts.OpenPaths = e.paths[h]
 	opts.StepDowns = e.stepDowns[h]
 	n.engine = failover.New(m, opts, w.now)
 	n.step(n.observeSessions()...)
 	n.tickProber()
+	n.scheduleStandbyRound(timing.StandbyRetest)
 	w.after(firstCheckDelay+w.jitter(), n.reportChecks)
 }
 
@@ -368,6 +371,9 @@ func (n *node) deliver(events ...failover.Event) {
 		n.setWanted(effects.Wanted)
 	}
 	n.store(&effects)
+	if effects.RetestStandby {
+		n.scheduleStandbyRound(timing.StandbyRetest / 2)
+	}
 	n.watchClients(effects.WatchClients)
 	if effects.State != nil {
 		state := *effects.State

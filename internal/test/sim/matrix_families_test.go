@@ -321,6 +321,7 @@ func hiddenCases() (cases []*matrixCase) {
 				s.twoRouters = true
 				c := newCase(s.of(advised), PlainBGP, oneOf(r, "busy", "busy", "quiet", "short"), first, event)
 				c.setup.BFD = true
+				c.setup.StandbyProbes = true
 				c.gaps = []time.Duration{time.Minute + time.Duration(r.IntN(1000))*time.Millisecond}
 				c.sampled = c.seed%40 == 0
 				cases = append(cases, c)

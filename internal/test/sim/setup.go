@@ -8,26 +8,28 @@ import (
 	"strings"
 
 	"rhid/internal/cli/starter"
+	"rhid/internal/sys/prose"
 )
 
 // setup describes a network and a cluster with the default timers.
 type setup struct {
 	Network
 
-	Nodes      []string // in takeover order; the first letter is the site. By default a1, a2, b1 and b2
-	Init       bool     // the configuration is what `rhid init` writes for the nodes, with the keys of Service
-	Services   int      // s0 prefers site a, s1 site b, and so on in turn; 0 is one
-	VIPs       int      // of each service; 0 is one
-	Order      string   // replaces the takeover order of s0
-	Cluster    string   // more keys of the configuration
-	Service    string
-	Site       string
-	Group      string // makes all services one group
-	Ports      int    // how many of the clients' ports the services list for service probes
-	Family     family
-	TwoRouters bool // each host has a session with both routers of its site, which forward as one
-	BFD        bool
-	ExtraBGP   bool // with HostOSPF, the last service uses BGP, and routers reflect its route
+	Nodes         []string // in takeover order; the first letter is the site. By default a1, a2, b1 and b2
+	Init          bool     // the configuration is what `rhid init` writes for the nodes, with the keys of Service
+	Services      int      // s0 prefers site a, s1 site b, and so on in turn; 0 is one
+	VIPs          int      // of each service; 0 is one
+	Order         string   // replaces the takeover order of s0
+	Cluster       string   // more keys of the configuration
+	Service       string
+	Site          string
+	Group         string // makes all services one group
+	Ports         int    // how many of the clients' ports the services list for service probes
+	Family        family
+	TwoRouters    bool // each host has a session with both routers of its site, which forward as one
+	BFD           bool
+	StandbyProbes bool // also with Init, so that the other worlds show the failover rules alone
+	ExtraBGP      bool // with HostOSPF, the last service uses BGP, and routers reflect its route
 }
 
 // family is the address family of a service's VIPs.
@@ -109,6 +111,9 @@ func (s setup) configuration() (string, error) {
 	if s.Init {
 		return s.initConfiguration()
 	}
+	if s.StandbyProbes {
+		s.Cluster = prose.Join(", ", s.Cluster, "standby_probes: true")
+	}
 	return s.plainConfiguration(), nil
 }
 
@@ -133,7 +138,8 @@ func (s setup) initConfiguration() (string, error) {
 	if keys != "" {
 		service += "    <<: {" + keys + "}\n"
 	}
-	return strings.NewReplacer(": main", ": a", "password_file:", "#", "  - name: s0\n", service).Replace(files[0].Content), nil
+	return strings.NewReplacer(": main", ": a", "password_file:", "#", "  - name: s0\n", service,
+		"standby_probes: true", fmt.Sprint("standby_probes: ", s.StandbyProbes)).Replace(files[0].Content), nil
 }
 
 // plainConfiguration sets no timer. Damping is off only so that a run can come to rest in minutes.

@@ -16,7 +16,7 @@ func TestReportAcrossTheLatestRelease(t *testing.T) {
 	p := startPair(t, design{serviceKeys: []string{"failback: {delay: 8s}"}})
 	release := p.lb2.InstallRelease(lab.LatestRelease)
 	for _, n := range p.hosts() {
-		n.Must("sed", "-i", "/^confirm_removals:/d", configFile) // the release lacks this key
+		n.Must("sed", "-i", "/^confirm_removals:/d; s/, standby_probes: true//", configFile) // the release lacks these keys
 		n.Rhid("reload", "--yes")
 	}
 	p.daemons[p.lb2].Kill()

@@ -166,7 +166,8 @@ func (p *pair) waitHealthy(on *lab.Node) {
 	if _, ok := lab.Poll(patience/2, func() bool {
 		last = p.doctor(on)
 		return last.OK && !slices.ContainsFunc(last.Findings, func(f control.Finding) bool {
-			return !slices.Contains([]string{"clock", "kernel", "memory-lock", "firewall-reload", "recovery-time", "unprotected"}, f.Code)
+			harmless := []string{"clock", "kernel", "memory-lock", "firewall-reload", "recovery-time", "unprotected", "standby-untested"}
+			return !slices.Contains(harmless, f.Code)
 		})
 	}); !ok {
 		p.t.Fatalf("doctor on %s still reports %+v", on.Name, last.Findings)

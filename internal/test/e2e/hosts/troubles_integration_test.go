@@ -80,7 +80,7 @@ func (p *pair) wantNoMove(f family, trouble func()) {
 }
 
 // startFirewalld starts firewalld with the manual's ports, and with enough other rules to make a reload slow.
-func (p *pair) startFirewalld(n *lab.Node, rules int) {
+func (p *pair) startFirewalld(n *lab.Node, rules int, moreXML ...string) {
 	var zone strings.Builder
 	zone.WriteString(`<zone><service name="bgp"/>`)
 	for _, port := range []string{"7946/tcp", "7946/udp", "7847/udp", "3784/udp", "4784/udp", "9100/tcp"} {
@@ -90,7 +90,7 @@ func (p *pair) startFirewalld(n *lab.Node, rules int) {
 	for i := range rules {
 		fmt.Fprintf(&zone, `<rule family="ipv4"><source address="10.77.%d.%d"/><port port="22" protocol="tcp"/><accept/></rule>`, i/250, i%250+1)
 	}
-	n.WriteFile("/etc/firewalld/zones/public.xml", zone.String()+"</zone>")
+	n.WriteFile("/etc/firewalld/zones/public.xml", zone.String()+strings.Join(moreXML, "")+"</zone>")
 	shell(n, "mkdir -p /run/dbus; dbus-daemon --system --fork")
 	n.Start("firewalld", "firewalld", "--nofork", "--nopid")
 	p.WaitFor("firewalld", patience, func() bool {

@@ -1,0 +1,57 @@
+package readiness
+
+import (
+	"cmp"
+
+	"rhid/cluster"
+)
+
+// The reasons why a port is untested. They are gossiped and appear in JSON, so they never change.
+const (
+	Off         cluster.StandbyFinding = "off"
+	Pending     cluster.StandbyFinding = "pending"
+	NoPorts     cluster.StandbyFinding = "no-ports"
+	NotBound    cluster.StandbyFinding = "not-bound"
+	NoUplink    cluster.StandbyFinding = "no-uplink"
+	NoPeer      cluster.StandbyFinding = "no-peer"
+	Lost        cluster.StandbyFinding = "lost"
+	NotRouted   cluster.StandbyFinding = "not-routed"
+	Redirected  cluster.StandbyFinding = "redirected"
+	IPVS        cluster.StandbyFinding = "ipvs"
+	AddressType cluster.StandbyFinding = "address-type"
+	BindsLater  cluster.StandbyFinding = "binds-later"
+	Unavailable cluster.StandbyFinding = "unavailable"
+)
+
+var whyUntested = map[cluster.StandbyFinding]string{
+	Off:         "the node runs without cluster.standby_probes or path probes, or has a release before 0.6.0",
+	Pending:     "the next test has not ended yet",
+	NoPorts:     "the service lists no ports",
+	NotBound:    "with vip.bind: never, rhid does not know how the host takes the packets",
+	NoUplink:    "the node has not found its link to the routers",
+	NoPeer:      "no running node that can send standby probes is on its link to the routers",
+	Lost:        "the standby probe did not arrive on its link to the routers",
+	NotRouted:   "the kernel did not deliver the standby probe, as with a reverse-path filter",
+	Redirected:  "DNAT or a transparent proxy may send the clients elsewhere",
+	IPVS:        "IPVS would pass a standby probe on to a server",
+	AddressType: "a firewall rule asks whether the destination is local, and the VIP is not yet",
+	BindsLater:  "the server binds each address of the host, and may bind the VIP when it appears",
+	Unavailable: "the node cannot install its rules or read its sockets; its log says why",
+
+	cluster.StandbyDrops:      "its firewall drops the standby probe, but the active node has not been shown to accept one",
+	cluster.StandbyNoListener: "nothing listens on the port, but that has not been shown to differ from the active node",
+}
+
+// Describe puts the result of a test into words. Nothing decides by them.
+func Describe(test cluster.PortTest) string {
+	switch {
+	case test.Finding == cluster.StandbyAccepts:
+		return "a standby probe passes its firewall, and a socket listens"
+	case test.Blocked && test.Finding == cluster.StandbyDrops:
+		return "its firewall drops a standby probe that the active node accepts"
+	case test.Blocked && test.Finding == cluster.StandbyNoListener:
+		return "nothing listens there"
+	default:
+		return cmp.Or(whyUntested[test.Finding], string(test.Finding)) // A later release may have other findings.
+	}
+}

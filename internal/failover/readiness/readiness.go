@@ -1,0 +1,139 @@
+// Package readiness judges the findings of standby probes: whether this node would accept a service's clients if it
+// had to take over. The verdict is a warning. It changes no election, except that a repair can end a step-down.
+package readiness
+
+import (
+	"slices"
+	"time"
+
+	"rhid/cluster"
+	"rhid/internal/config"
+	"rhid/internal/failover/timing"
+	"rhid/internal/failover/view"
+)
+
+// Findings is the result of one round of standby probes.
+type Findings map[cluster.ServicePort]cluster.StandbyFinding
+
+// PortsOf returns each listed port of each VIP of a service.
+func PortsOf(conf *config.Service) (ports []cluster.ServicePort) {
+	for _, vip := range conf.VIPs {
+		for _, number := range conf.Ports {
+			ports = append(ports, cluster.ServicePort{VIP: vip, Port: uint16(number)})
+		}
+		for _, number := range conf.UDPPorts {
+			ports = append(ports, cluster.ServicePort{VIP: vip, Port: uint16(number), UDP: true})
+		}
+	}
+	return ports
+}
+
+// Service is this node's readiness for one service. The zero value has standby probes off.
+type Service struct {
+	ports     []port
+	testedAt  time.Time // when the latest round began
+	published *cluster.Readiness
+	stepDown  stepDown
+}
+
+type port struct {
+	cluster.PortTest
+
+	differsSince time.Time // since when it has failed here, and not at the active node
+}
+
+// Input is what the other stages know about the service.
+type Input struct {
+	Announcing    bool
+	ChecksFail    bool
+	SteppedDownAt time.Time // zero unless this node has stepped down
+}
+
+// Configure sets the ports to judge. Those that stay keep their verdicts.
+func (s *Service) Configure(wanted []cluster.ServicePort) {
+	old := s.ports
+	s.ports = make([]port, len(wanted))
+	for i, id := range wanted {
+		s.ports[i].PortTest = cluster.PortTest{ServicePort: id, Finding: Pending}
+		if at := slices.IndexFunc(old, func(p port) bool { return p.ServicePort == id }); at >= 0 {
+			s.ports[i] = old[at]
+		}
+	}
+	if len(wanted) == 0 {
+		s.published = nil
+	}
+}
+
+// Observe takes the findings of a round, and reports whether the service must be evaluated.
+func (s *Service) Observe(findings Findings, began time.Time) (changed bool) {
+	s.testedAt = began
+	for i := range s.ports {
+		p := &s.ports[i]
+		if finding, tested := findings[p.ServicePort]; tested && finding != p.Finding {
+			*p = port{PortTest: cluster.PortTest{ServicePort: p.ServicePort, Finding: finding}}
+			changed = true
+		}
+	}
+	return changed || s.stepDown.awaitsTest()
+}
+
+// Update renews the verdicts. It reports whether the ports should be tested at once, because this node has just stepped down.
+func (s *Service) Update(v *view.Service, in Input) (retest bool) {
+	if len(s.ports) == 0 {
+		return false
+	}
+	for i := range s.ports {
+		p := &s.ports[i]
+		if in.ChecksFail && p.Finding == cluster.StandbyNoListener { // The finding would outlast the proxy's restart.
+			p.Finding = Pending
+		}
+		v.TrackSince(&p.differsSince, !in.Announcing && p.differsFromActiveNode(v))
+		// A change on every host, such as a new allow list, is seen by one of them first.
+		p.Blocked = v.Elapsed(p.differsSince, timing.StandbyComparison)
+	}
+	s.publish(&v.Clock)
+	return s.stepDown.follow(in.SteppedDownAt, s.testedAt, s.ports)
+}
+
+// differsFromActiveNode reports whether a port fails in a way that clients would meet too.
+//
+// A standby probe has a node's source address, so an allow list may drop it and admit every client. A drop therefore
+// counts only once an active node accepts the same probe. A missing listener counts unless the active node does without one.
+func (p *port) differsFromActiveNode(v *view.Service) bool {
+	if p.Finding != cluster.StandbyDrops && p.Finding != cluster.StandbyNoListener {
+		return false
+	}
+	failsAlike := false
+	for _, peer := range v.Announcers() {
+		switch peer.Service(v.Name).Readiness.Of(p.ServicePort).Finding {
+		case cluster.StandbyAccepts:
+			return true
+		case p.Finding:
+			failsAlike = true
+		}
+	}
+	return !failsAlike && (p.Finding == cluster.StandbyNoListener || p.Blocked)
+}
+
+func (s *Service) publish(clock *timing.Clock) {
+	first := cluster.PortTest{Finding: s.ports[0].Finding, Blocked: s.ports[0].Blocked}
+	next := &cluster.Readiness{Ports: []cluster.PortTest{first}}
+	if slices.ContainsFunc(s.ports, func(p port) bool { return p.Finding != first.Finding || p.Blocked != first.Blocked }) {
+		next.Ports = make([]cluster.PortTest, len(s.ports))
+		for i := range s.ports {
+			next.Ports[i] = s.ports[i].PortTest
+		}
+	}
+	if s.published != nil {
+		next.BlockedSince = s.published.BlockedSince
+	}
+	clock.TrackSince(&next.BlockedSince, next.IsBlocked())
+	next.BlockedSince = next.BlockedSince.Round(0)
+	s.published = next
+}
+
+// Published returns the verdicts for gossip, or nil if there is nothing to test. The result is never modified.
+func (s *Service) Published() *cluster.Readiness { return s.published }
+
+// Repairs counts how often the firewall that explained a step-down has been opened.
+func (s *Service) Repairs() int { return s.stepDown.repairs }

@@ -1,0 +1,51 @@
+package failover
+
+import (
+	"time"
+
+	"rhid/cluster"
+	"rhid/internal/failover/readiness"
+	"rhid/services"
+)
+
+// This file connects package readiness to the engine.
+//
+// Capability: reporting.
+
+// StandbyTested carries the findings of a round of standby probes.
+type StandbyTested struct {
+	Findings readiness.Findings
+	Began    time.Time
+}
+
+func (ev StandbyTested) apply(e *Engine) {
+	for _, s := range e.local {
+		if s.readiness.Observe(ev.Findings, ev.Began) {
+			e.dirty[s.view.Name] = true
+		}
+	}
+}
+
+func (e *Engine) configureReadiness(s *service) {
+	var ports []cluster.ServicePort
+	if e.opts.StandbyProbes && e.node.Config().ProbesStandbysOf(s.view.Model.Conf) {
+		ports = readiness.PortsOf(s.view.Model.Conf)
+	}
+	s.readiness.Configure(ports)
+}
+
+// updateReadiness runs after the election. A repair therefore ends a step-down in the next evaluation.
+func (e *Engine) updateReadiness(s *service) {
+	in := readiness.Input{
+		Announcing:    s.act.Announcing(),
+		ChecksFail:    s.attempts.health == services.HealthDown,
+		SteppedDownAt: s.attempts.StepDown.At,
+	}
+	repairs := s.readiness.Repairs()
+	if s.readiness.Update(&s.view, in) {
+		e.effects.RetestStandby = true
+	}
+	if s.readiness.Repairs() != repairs {
+		s.view.Recheck()
+	}
+}

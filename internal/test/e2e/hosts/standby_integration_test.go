@@ -1,0 +1,149 @@
+//go:build integration
+
+package hosts
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"rhid/internal/api/control"
+	"rhid/internal/failover/timing"
+	"rhid/internal/test/lab"
+)
+
+const (
+	closePort  = `nft 'table inet closed { chain input { type filter hook input priority 0; tcp dport 9100 drop; }; }'`
+	reopenPort = "nft delete table inet closed"
+
+	// listKernelObjects prints what standby probes may put into the kernel.
+	listKernelObjects = "nft list tables; ip rule; ip -6 rule; ip route show table all | grep 'table 7847' || true"
+)
+
+func (p *pair) withStandbyProbes() *pair {
+	p.editConfig("cluster: {", "cluster: {standby_probes: true, ")
+	return p
+}
+
+// waitReadiness waits for at most a minute until lb1 reports a verdict on the standby of atm.
+func (p *pair) waitReadiness(state control.ReadinessState, reason string) {
+	p.t.Helper()
+	var last []control.Readiness
+	if _, ok := lab.Poll(time.Minute, func() bool {
+		time.Sleep(200 * time.Millisecond)
+		last = p.status(p.lb1).Services[0].Readiness
+		return len(last) == 1 && last[0].State == state && last[0].Reason == reason
+	}); !ok {
+		p.t.Fatalf("want the standby %s (%s), got %+v", state, reason, last)
+	}
+}
+
+// keepReadiness requires that the standby's state does not change until a condition holds.
+func (p *pair) keepReadiness(state control.ReadinessState, until func() bool) {
+	p.t.Helper()
+	p.WaitFor("the end of the observation", patience, func() bool {
+		time.Sleep(200 * time.Millisecond)
+		if got := p.status(p.lb1).Services[0].Readiness[0]; got.State != state {
+			p.t.Fatalf("want the standby still %s, got %+v", state, got)
+		}
+		return until()
+	})
+}
+
+func TestAllowListLeavesStandbyUntested(t *testing.T) {
+	t.Parallel()
+	p := prepare(t, "", "").withStandbyProbes().start()
+	p.waitReadiness(control.StandbyReady, "")
+	terminals := p.Node("client").StartTerminals(service4, lab.TerminalOptions{Held: 3, RequestEvery: 200 * time.Millisecond})
+	for _, n := range p.nodes() {
+		shell(n, strings.Replace(closePort, "tcp dport", "ip saddr != 10.2.0.0/24 tcp dport", 1))
+	}
+	p.waitReadiness(control.StandbyUntested, "host-firewall")
+	began := time.Now()
+	p.keepReadiness(control.StandbyUntested, func() bool { return time.Since(began) > timing.StandbyComparison+5*time.Second })
+	if result := terminals.Stop(); result.Losses() > 0 {
+		t.Error(result)
+	}
+}
+
+// A rule about local addresses would pass the probe, and drop the clients after a takeover.
+func TestStandbyIsNotGuessedReady(t *testing.T) {
+	t.Parallel()
+	p := prepare(t, "", "").withStandbyProbes().start()
+	const byType = " INPUT -p tcp --dport 9100 -m addrtype --dst-type LOCAL -j DROP"
+	for _, c := range []struct{ cause, undo, reason string }{
+		{strings.Replace(closePort, "tcp dport", "fib daddr type local tcp dport", 1), reopenPort, "address-type"},
+		{"iptables-legacy -A" + byType, "iptables-legacy -D" + byType, "address-type"},
+		{"iptables-nft -A" + byType, "iptables-nft -D" + byType, "address-type"},
+		{`nft 'table netdev closed { chain in { type filter hook ingress device eth1 priority 0; tcp dport 9100 drop; }; }'`,
+			"nft delete table netdev closed", "lost"},
+	} {
+		shell(p.lb2, c.cause+"; rhid reload")
+		p.waitReadiness(control.StandbyUntested, c.reason)
+		shell(p.lb2, c.undo+"; rhid reload")
+		p.waitReadiness(control.StandbyReady, "")
+	}
+	shell(p.lb1, "ip route add 10.1.0.2 via 10.1.0.254")
+	p.waitReadiness(control.StandbyUntested, "no-peer")
+}
+
+func TestStandbyProbesLeaveTheHostAlone(t *testing.T) {
+	t.Parallel()
+	p := prepare(t, "", "")
+	objects := func() string { return p.lb2.Must("sh", "-c", listKernelObjects) }
+	clean := objects()
+	wantClean := func(when string) {
+		p.WaitFor("no rules "+when, 10*time.Second, func() bool { return objects() == clean })
+	}
+	p.lb2.Sysctl("net.ipv4.conf.all.rp_filter", "1")
+	p.start()
+	wantClean("without the setting")
+	p.waitFinding(p.lb1, p.lb1, control.SeverityInfo, "standby-untested")
+	p.withStandbyProbes()
+	for _, n := range p.nodes() {
+		n.Rhid("reload")
+	}
+	p.waitReadiness(control.StandbyReady, "")
+	p.waitHealthy(p.lb2)
+	p.waitServed("lb2", service4, p.lb1)
+	p.waitServed("lb2", service6, p.lb1)
+
+	rules := func() string { return objects() + p.lb2.Must("nft", "list", "ruleset") }
+	installed := rules()
+	for _, damage := range []string{"nft list ruleset >/tmp/saved; nft -f /tmp/saved", "nft flush ruleset; ip rule del table 7847"} {
+		shell(p.lb2, damage)
+		p.keepReadiness(control.StandbyReady, func() bool { return rules() == installed })
+	}
+	p.wantNoAlarm()
+
+	restart := func() {
+		p.daemons["lb2"] = p.lb2.StartRhid(configFile, "--node", "lb2")
+		p.WaitFor("the rules", patience, func() bool { return rules() == installed })
+	}
+	p.daemons["lb2"].Kill()
+	p.lb2.Rhid("cleanup", "--config", configFile)
+	wantClean("after rhid cleanup")
+	shell(p.lb2, "nft -f /tmp/saved") // as at a boot
+	restart()
+	p.lb2.StopRhid(p.daemons["lb2"], patience)
+	wantClean("after a stop")
+	restart()
+	p.editConfig("standby_probes: true, ", "")
+	p.lb2.Rhid("reload")
+	wantClean("after the setting is removed")
+	p.waitReadiness(control.StandbyUntested, "off")
+}
+
+func TestOpenedFirewallEndsStepDown(t *testing.T) {
+	t.Parallel()
+	p := prepare(t, "", "").withStandbyProbes().start()
+	for range 2 {
+		p.waitReadiness(control.StandbyReady, "")
+		shell(p.lb1, closePort)
+		p.waitServed("client", service4, p.lb2)
+		p.waitReadiness(control.StandbyBlocked, "host-firewall")
+		shell(p.lb1, reopenPort)
+		p.waitServed("client", service4, p.lb1)
+		p.waitHealthy(p.lb1)
+	}
+}

@@ -1,0 +1,60 @@
+package sim
+
+import (
+	"slices"
+	"time"
+
+	"rhid/cluster"
+	"rhid/internal/failover"
+	"rhid/internal/failover/readiness"
+	"rhid/internal/failover/timing"
+)
+
+// This file models package standbyprobe. The hosts of a site share a link, and their standby probes pass no router.
+
+// scheduleStandbyRound starts the node's next round after a delay, and each later one at the usual interval.
+func (n *node) scheduleStandbyRound(delay time.Duration) {
+	if !n.parsed.Cluster.StandbyProbes || n.prober == nil || n.cluster.nodes[n.Host] != n {
+		return
+	}
+	n.w.rearm(&n.standbyRoundDue, n.w.now.Add(delay), func() {
+		n.scheduleStandbyRound(timing.StandbyInterval)
+		round := failover.StandbyTested{Began: n.w.now}
+		n.w.after(timing.StandbyRetest, func() {
+			if n.running() {
+				round.Findings = n.standbyFindings()
+				n.deliver(round)
+			}
+		})
+	})
+}
+
+func (n *node) standbyFindings() readiness.Findings {
+	canSend := func(h *Host) bool {
+		peer := n.cluster.nodes[h]
+		return h != n.Host && h.Site == n.Site && peer.running() && peer.prober != nil && !h.unplugged && n.w.Connected(n.Host, h)
+	}
+	hasNeighbour := !n.unplugged && slices.ContainsFunc(n.w.Hosts, canSend)
+	findings := readiness.Findings{}
+	for _, s := range n.model.Services {
+		for _, port := range readiness.PortsOf(s.Conf) {
+			holes := n.w.VIP(port.VIP.Addr()).blackHolesAt(n.Host)
+			switch {
+			case !holes.listens(port.Port):
+				findings[port] = cluster.StandbyNoListener
+			case !hasNeighbour:
+				findings[port] = readiness.NoPeer
+			case holes.dropsStandbyProbe(port.Port):
+				findings[port] = cluster.StandbyDrops
+			default:
+				findings[port] = cluster.StandbyAccepts
+			}
+		}
+	}
+	return findings
+}
+
+func (b BlackHole) dropsStandbyProbe(port uint16) bool {
+	const atEveryPort = HostDropsVIPs | HostDropsPort | HostDropsNewConnections | HostDropsServiceProbes
+	return b.has(atEveryPort) || (port == secondPort && b.has(HostDropsSecondPort))
+}
