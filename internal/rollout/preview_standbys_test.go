@@ -8,7 +8,7 @@ import (
 )
 
 func TestPlanNamesBlockedStandbys(t *testing.T) {
-	n := &node{}
+	n := &node{host: &hostState{}}
 	n.Role = roleUpdate
 	n.host.Status = &control.Status{Services: []control.Service{{Name: "atm", Readiness: []control.Readiness{
 		{Node: "a2", State: control.StandbyBlocked, Detail: "nothing listens there"}, {Node: "b1", State: control.StandbyUntested},
