@@ -15,6 +15,7 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 
 	"rhid/checks"
 )
@@ -24,6 +25,7 @@ type httpOptions struct {
 	Path            string            `yaml:"path" default:"/" doc:"path, with query where needed"`
 	Host            string            `yaml:"host" doc:"Host header; the target by default"`
 	Headers         map[string]string `yaml:"headers" secret:"true" doc:"more request headers"`
+	Body            string            `yaml:"body" since:"0.6" secret:"true" doc:"request body; give its Content-Type in headers"`
 	ExpectStatus    []string          `yaml:"expect_status" default:"200-299" doc:"expected status codes and ranges, as in [200-299, 301]"`
 	ExpectBody      string            `yaml:"expect_body" doc:"regular expression (RE2) that must match within the first 256 KiB of the body"`
 	FollowRedirects bool              `yaml:"follow_redirects" doc:"follow up to 5 redirects, and judge the last answer"`
@@ -77,6 +79,9 @@ func (o *httpOptions) probeOf(t checks.Target, scheme string, secure *clientTLS)
 
 func encodeRequest(req *http.Request) []byte {
 	var b bytes.Buffer
+	if req.GetBody != nil { // An earlier request has read the body.
+		req.Body, _ = req.GetBody() //nolint:errcheck // it is a string
+	}
 	_ = req.Write(&b) // writes to memory
 	return b.Bytes()
 }
@@ -88,7 +93,7 @@ func (o *httpOptions) request(scheme, authority string) (*http.Request, error) {
 	}
 	ref.Scheme = scheme
 	ref.Host = authority
-	req, err := http.NewRequest(cmp.Or(o.Method, http.MethodGet), ref.String(), nil)
+	req, err := http.NewRequest(cmp.Or(o.Method, http.MethodGet), ref.String(), strings.NewReader(o.Body))
 	if err != nil {
 		return nil, fmt.Errorf("make the request: %w", err)
 	}
@@ -207,8 +212,8 @@ func (p *httpProbe) locate(ctx context.Context, u *url.URL) (netip.AddrPort, *ch
 
 func isRedirect(code int) bool { return slices.Contains([]int{301, 302, 303, 307, 308}, code) }
 
-// redirected makes the request that follows a redirect. The method stays,
-// except that 303 asks for GET (RFC 9110, 15.4.4); there is never a body.
+// redirected makes the request that follows a redirect. The method and the body stay,
+// except that 303 asks for GET (RFC 9110, 15.4.4).
 func redirected(req *http.Request, resp *http.Response) (*http.Request, *checks.Failure) {
 	u, err := resp.Location()
 	if err != nil {
@@ -224,7 +229,8 @@ func redirected(req *http.Request, resp *http.Response) (*http.Request, *checks.
 		next.Host = u.Host
 	}
 	if away || (req.URL.Scheme == "https" && u.Scheme == "http") {
-		// Configured headers usually hold credentials, which must not go to another host or in clear text.
+		// Configured headers and bodies usually hold credentials, which must not go to another host or in clear text.
+		dropBody(next)
 		next.Header = http.Header{}
 		for _, own := range []string{"User-Agent", "Accept", "Connection"} {
 			if v := req.Header.Get(own); v != "" {
@@ -234,6 +240,13 @@ func redirected(req *http.Request, resp *http.Response) (*http.Request, *checks.
 	}
 	if resp.StatusCode == http.StatusSeeOther && req.Method != http.MethodHead {
 		next.Method = http.MethodGet
+		dropBody(next)
 	}
 	return next, nil
+}
+
+func dropBody(req *http.Request) {
+	req.Body = nil
+	req.GetBody = nil
+	req.ContentLength = 0
 }

@@ -1,8 +1,10 @@
 package probe
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
+	"net/http"
 	"net/url"
 	"regexp"
 	"slices"
@@ -65,6 +67,16 @@ func (o *httpOptions) Problems() checks.Problems {
 	}
 	if _, err := regexp.Compile(o.ExpectBody); err != nil {
 		ps.Add("expect_body", "is not a regular expression: %v", err)
+	}
+	return append(ps, o.bodyProblems()...)
+}
+
+func (o *httpOptions) bodyProblems() (ps checks.Problems) {
+	if len(o.Body) > httpBodyLimit {
+		ps.Add("body", "has %d bytes; the limit is %d", len(o.Body), httpBodyLimit)
+	}
+	if method := cmp.Or(o.Method, http.MethodGet); o.Body != "" && (method == http.MethodGet || method == http.MethodHead) {
+		ps.Add("body", "has no meaning in a %s request; add method: POST", method)
 	}
 	if o.ExpectBody != "" && o.Method == "HEAD" {
 		ps.Add("expect_body", "cannot be met: an answer to HEAD has no body")

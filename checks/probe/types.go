@@ -45,6 +45,8 @@ func Types() []checks.Type {
 			Doc: "checks an SMTP server's greeting and EHLO reply, with or without TLS"},
 		{Name: "ftp", Target: checks.TargetPort, New: func() checks.Options { return new(ftpOptions) },
 			Doc: "logs in to an FTP server, with or without TLS, and changes to a directory or fetches a file"},
+		{Name: "utilisation", Target: checks.TargetPort, New: func() checks.Options { return new(utilisationOptions) },
+			Doc: "compares an interface's traffic with its capacity: a router's by SNMP, or without a target this host's"},
 	}
 }
 

@@ -21,7 +21,7 @@ func TestTypesAreDescribed(t *testing.T) {
 	plain := map[reflect.Type]bool{
 		reflect.TypeFor[string](): true, reflect.TypeFor[bool](): true, reflect.TypeFor[int](): true,
 		reflect.TypeFor[time.Duration](): true, reflect.TypeFor[[]string](): true, reflect.TypeFor[map[string]string](): true,
-		reflect.TypeFor[netip.Prefix](): true, reflect.TypeFor[[]netip.Addr](): true,
+		reflect.TypeFor[netip.Prefix](): true, reflect.TypeFor[[]netip.Addr](): true, reflect.TypeFor[checks.Percent](): true,
 	}
 	names := map[string]bool{}
 	for _, typ := range append(Types(), host.Types()...) {

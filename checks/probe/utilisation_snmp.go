@@ -1,0 +1,174 @@
+package probe
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/gosnmp/gosnmp"
+
+	"rhid/checks"
+	"rhid/internal/sys/rawsock"
+)
+
+// snmpCredentials are those of SNMPv2c or SNMPv3.
+type snmpCredentials struct {
+	CommunityFile string `yaml:"community_file" doc:"file whose first line is the community, to read the target by SNMPv2c"`
+	User          string `yaml:"user" doc:"user that reads the target by SNMPv3, with AES-128"`
+	AuthFile      string `yaml:"auth_file" doc:"file whose first line is the user's authentication password"`
+	PrivFile      string `yaml:"priv_file" doc:"file whose first line is the user's privacy (encryption) password"`
+	SHA1          bool   `yaml:"sha1" doc:"authenticate the user with SHA-1 instead of SHA-256, for older routers"`
+}
+
+func (c snmpCredentials) snmpProblems() (ps checks.Problems) {
+	hasV3Key := c != snmpCredentials{CommunityFile: c.CommunityFile}
+	switch {
+	case hasV3Key && c.CommunityFile != "":
+		ps.Add("community_file", "is for SNMPv2c; remove it, or remove user, auth_file, priv_file and sha1")
+	case hasV3Key && (c.User == "" || c.AuthFile == "" || c.PrivFile == ""):
+		ps.Add("user", "SNMPv3 needs all of user, auth_file and priv_file")
+	}
+	return ps
+}
+
+// These objects are from SNMPv2-MIB and IF-MIB (RFC 2863). All but the first are columns, indexed by the interface.
+const (
+	sysUpTime                  = ".1.3.6.1.2.1.1.3.0"
+	ifDescr                    = ".1.3.6.1.2.1.2.2.1.2"
+	ifInOctets                 = ".1.3.6.1.2.1.2.2.1.10"
+	ifOutOctets                = ".1.3.6.1.2.1.2.2.1.16"
+	ifName                     = ".1.3.6.1.2.1.31.1.1.1.1"
+	ifHCInOctets               = ".1.3.6.1.2.1.31.1.1.1.6"
+	ifHCOutOctets              = ".1.3.6.1.2.1.31.1.1.1.10"
+	ifCounterDiscontinuityTime = ".1.3.6.1.2.1.31.1.1.1.19"
+)
+
+// snmpAgent reads the counters of one interface.
+type snmpAgent struct {
+	dialer
+	snmpCredentials
+
+	community, auth, priv string
+	device                string
+	nameColumn, index     string // where the device was found; the index has its leading dot, and is empty until then
+}
+
+func newSNMPAgent(t checks.Target, credentials snmpCredentials, device string) (*snmpAgent, error) {
+	a := &snmpAgent{dialer: dialer{t}, snmpCredentials: credentials, device: device}
+	var err error
+	if a.community, err = secretOf("", a.CommunityFile); err != nil {
+		return nil, fmt.Errorf("community_file: %w", err)
+	}
+	if a.auth, err = secretOf("", a.AuthFile); err != nil {
+		return nil, fmt.Errorf("auth_file: %w", err)
+	}
+	if a.priv, err = secretOf("", a.PrivFile); err != nil {
+		return nil, fmt.Errorf("priv_file: %w", err)
+	}
+	return a, nil
+}
+
+// openClient starts a new session, so that nothing carries over a restart of the agent.
+func (a *snmpAgent) openClient(ctx context.Context) (*gosnmp.GoSNMP, error) {
+	to, failure := a.Resolve(ctx)
+	if failure != nil {
+		return nil, errors.New(failure.Detail)
+	}
+	client := &gosnmp.GoSNMP{
+		Context: ctx, Target: to.Addr().String(), Port: to.Port(), Version: gosnmp.Version2c, Community: a.community,
+		Timeout: cmp.Or(a.Limit, time.Second) / 2, Retries: 1,
+		Control: func(_, _ string, conn syscall.RawConn) error {
+			return rawsock.Control(conn, func(fd int) error { return a.bindSource(fd, true) })
+		},
+	}
+	if a.User != "" {
+		user := &gosnmp.UsmSecurityParameters{
+			UserName: a.User, AuthenticationProtocol: gosnmp.SHA256, AuthenticationPassphrase: a.auth,
+			PrivacyProtocol: gosnmp.AES, PrivacyPassphrase: a.priv,
+		}
+		if a.SHA1 {
+			user.AuthenticationProtocol = gosnmp.SHA
+		}
+		client.Version = gosnmp.Version3
+		client.SecurityModel = gosnmp.UserSecurityModel
+		client.MsgFlags = gosnmp.AuthPriv
+		client.SecurityParameters = user
+	}
+	return client, client.Connect()
+}
+
+func (a *snmpAgent) readCounters(ctx context.Context) (octetCounters, error) {
+	client, err := a.openClient(ctx)
+	if err != nil {
+		return octetCounters{}, err
+	}
+	defer client.Close()
+	if a.index == "" {
+		if err := a.findInterface(client); err != nil {
+			return octetCounters{}, err
+		}
+	}
+	objects := []string{sysUpTime}
+	for _, column := range []string{a.nameColumn, ifHCInOctets, ifHCOutOctets, ifInOctets, ifOutOctets, ifCounterDiscontinuityTime} {
+		objects = append(objects, column+a.index)
+	}
+	reply, err := client.Get(objects)
+	if err != nil {
+		return octetCounters{}, explainSNMPError(err)
+	}
+	values := map[string]gosnmp.SnmpPDU{}
+	for _, value := range reply.Variables {
+		values[strings.TrimSuffix(value.Name, a.index)] = value
+	}
+	if !a.isDevice(values[a.nameColumn]) {
+		a.index = ""
+		return octetCounters{}, errors.New("the agent has renumbered its interfaces")
+	}
+	number := func(object string) uint64 { return gosnmp.ToBigInt(values[object].Value).Uint64() }
+	counters := octetCounters{uptime: number(sysUpTime), epoch: fmt.Sprint(a.index, " ", number(ifCounterDiscontinuityTime))}
+	switch {
+	case values[ifHCInOctets].Type == gosnmp.Counter64 && values[ifHCOutOctets].Type == gosnmp.Counter64:
+		counters.in, counters.out = number(ifHCInOctets), number(ifHCOutOctets)
+	case values[ifInOctets].Type == gosnmp.Counter32 && values[ifOutOctets].Type == gosnmp.Counter32:
+		counters.in, counters.out = number(ifInOctets), number(ifOutOctets)
+		counters.is32Bit = true
+	default:
+		return counters, errors.New("the agent shows no octet counters; add IF-MIB to its view")
+	}
+	return counters, nil
+}
+
+func (a *snmpAgent) isDevice(name gosnmp.SnmpPDU) bool {
+	text, isText := name.Value.([]byte)
+	return isText && string(text) == a.device
+}
+
+// findInterface looks for the device among the short names, such as Gi0/1, and then among the long ones.
+func (a *snmpAgent) findInterface(client *gosnmp.GoSNMP) error {
+	for _, column := range []string{ifName, ifDescr} {
+		err := client.BulkWalk(column, func(name gosnmp.SnmpPDU) error {
+			if !a.isDevice(name) {
+				return nil
+			}
+			a.nameColumn = column
+			a.index = strings.TrimPrefix(name.Name, column)
+			return io.EOF // This ends the walk.
+		})
+		if a.index != "" {
+			return nil
+		}
+		if err != nil {
+			return explainSNMPError(err)
+		}
+	}
+	return errors.New("the agent has no interface with that ifName or ifDescr")
+}
+
+func explainSNMPError(err error) error {
+	return fmt.Errorf("SNMP: %w; check the address, the credentials and the agent's access list", err)
+}
