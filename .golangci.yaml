@@ -179,9 +179,9 @@ linters:
             - {pkg: gopkg.in/yaml, desc: "YAML is read in one place, strictly and with positions: internal/config"}
             - {pkg: sigs.k8s.io/yaml, desc: "YAML is read in one place, strictly and with positions: internal/config"}
         gosnmp:
-          files: ["!${config-path}/internal/audit/notify/**"]
+          files: ["!${config-path}/internal/audit/notify/**", "!${config-path}/checks/probe/**"]
           deny:
-            - {pkg: github.com/gosnmp/gosnmp, desc: "only notifications speak SNMP"}
+            - {pkg: github.com/gosnmp/gosnmp, desc: "only notifications and the utilisation check speak SNMP"}
         memberlist:
           files: ["!${config-path}/cluster/**", "!${config-path}/internal/daemon/backends.go"]
           deny:

@@ -49,7 +49,7 @@ func Capabilities() []string {
 	return []string{
 		CapabilityNodeTag, CapabilityStateDeltas, CapabilityAlarms, CapabilityTrafficShift, CapabilityKeepConnections,
 		CapabilityGroups, CapabilityDrills, CapabilityForgetPaths, CapabilityServiceProbes, CapabilityDNSLatency, CapabilityJournalPush,
-		CapabilityGroupWait,
+		CapabilityGroupWait, CapabilityDNSAliases,
 	}
 }
 

@@ -4,6 +4,9 @@ package cluster
 // the configuration, so Capabilities does not list it.
 const CapabilityDNSRestart = "dns-restart"
 
+// CapabilityDNSAliases means that the node's DNS server answers for the aliases by which resolvers prove their address.
+const CapabilityDNSAliases = "dns-aliases"
+
 // DNSState is what a node publishes for DNS steering. Each node times its own hold-downs and shedding steps,
 // so all nodes derive the same answers without comparing clocks. It must not be modified once published.
 type DNSState struct {
@@ -11,6 +14,10 @@ type DNSState struct {
 	Links map[string]LinkState `json:"links,omitempty"`
 	// Shed is the percentage of its clients that the sender asks to have sent to other sites.
 	Shed int `json:"shed,omitempty"`
+	// LinkLoads holds the result of each link's load check.
+	LinkLoads map[string]Load `json:"link_loads,omitempty"`
+	// NameShed is like Shed for single names. A key is a domain name, followed by a blank and a link if only that link sheds.
+	NameShed map[string]int `json:"name_shed,omitempty"`
 
 	// Clients is a hash of the sender's client data. It is empty until the data is loaded, and in older versions.
 	Clients string `json:"clients,omitempty"`
@@ -35,3 +42,27 @@ const (
 	LinkHoldDown LinkState = "hold-down" // up, but for less than the hold-down time
 	LinkDown     LinkState = "down"
 )
+
+// Load says how much of a link's capacity is in use. The zero value means that this is not known.
+type Load int
+
+// The loads, in rising order.
+const (
+	LoadLow  Load = iota + 1 // there is room for more clients
+	LoadHigh                 // it is near its limit
+	LoadBusy                 // it is over its limit
+)
+
+// String returns low, high, busy or unknown.
+func (l Load) String() string {
+	switch l {
+	case LoadLow:
+		return "low"
+	case LoadHigh:
+		return "high"
+	case LoadBusy:
+		return "busy"
+	default:
+		return "unknown"
+	}
+}

@@ -1295,7 +1295,7 @@ dns:
     slip: 2
     # resolvers that are never limited
     exempt: [10.1.53.0/24]
-  # how a site sends clients elsewhere while the overload check is down
+  # the pace at which a busy site or link sends clients elsewhere
   shed:
     # share of the site's clients that moves at a time (default 10%)
     step: 10%
@@ -1315,7 +1315,7 @@ dns:
         link: core
         # each node uses the first that it has, of the resolver's family (required)
         addresses: [203.0.113.11]
-    # probe only these resolvers; by default, any that has proven its address
+    # probe only these resolvers; those in a /24, /48 or less need no proof
     allow: [0.0.0.0/0]
     # never probe these, even if allowed
     deny: [10.0.0.0/8]
@@ -1405,6 +1405,8 @@ dns:
               link: core
               # share among equally good answers; 0: standby (default 1)
               weight: 70
+          # most addresses in one response, best first (default 1)
+          max_addresses: 1
         - name: ebank2
           prefer: [region, isp]
           # another name: each client gets that name's address in the other site

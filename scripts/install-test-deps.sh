@@ -38,6 +38,7 @@ gdnsd           gdnsd
 bind9           named
 bind9-dnsutils  dig
 unbound         unbound
+pdns-recursor   pdns_recursor
 dnsperf         dnsperf
 curl            curl
 postgresql      pg_createcluster
@@ -51,6 +52,7 @@ prometheus-alertmanager prometheus-alertmanager
 rsyslog         rsyslogd
 rsyslog-gnutls  /usr/share/doc/rsyslog-gnutls/copyright
 snmptrapd       snmptrapd
+snmpd           snmpd
 iproute2        ip
 iproute2        ss
 iptables        iptables-legacy

@@ -109,6 +109,9 @@ func siteNote(n control.DNSName, site control.DNSSite) string {
 		if note := fmt.Sprintf("link %s: %s", a.Link, a.LinkState); a.LinkImpaired() && !slices.Contains(notes, note) {
 			notes = append(notes, note)
 		}
+		if note := fmt.Sprintf("link %s: load %s, sheds %d%%", a.Link, a.LinkLoad, a.LinkShed); a.LinkLoaded() && !slices.Contains(notes, note) {
+			notes = append(notes, note)
+		}
 	}
 	return prose.Join("; ", notes...)
 }
@@ -134,7 +137,8 @@ func printNameExplanation(p page, e control.NameExplanation) {
 		p.say("client %s: region %s, ISP %s", c.Address, cmp.Or(c.Region, "unknown"), cmp.Or(c.ISP, "unknown"))
 		fmt.Fprintln(p)
 		tableOf(p, "TYPE ANSWER SITE SCOPE WHY", c.Results, func(r control.DNSResult) []string {
-			return []string{r.Type, r.Address.String(), r.Site, r.Scope.String(), r.Reason + ": " + r.Detail}
+			others := prefixed("; followed by ", strings.Join(prose.Strings(r.Others), ", "))
+			return []string{r.Type, r.Address.String(), r.Site, r.Scope.String(), r.Reason + ": " + r.Detail + others}
 		})
 		printResolver(p, c.Resolver)
 	}

@@ -16,7 +16,7 @@ type DNS struct {
 	StaleAfter     time.Duration `yaml:"stale_after" default:"10s" min:"3s" max:"24h" doc:"time without the daemon until _health.ZONE fails"`
 	TCPConnections int           `yaml:"tcp_connections" default:"1024" min:"1" max:"65535" doc:"limit of open TCP connections"`
 	RateLimit      DNSRateLimit  `yaml:"rate_limit" doc:"response rate limiting for UDP"`
-	Shed           DNSShed       `yaml:"shed" doc:"how a site sends clients elsewhere while the overload check is down"`
+	Shed           DNSShed       `yaml:"shed" doc:"the pace at which a busy site or link sends clients elsewhere"`
 	LinkHoldDown   time.Duration `yaml:"link_hold_down" default:"60s" max:"24h" doc:"how long a recovered link is only a last resort"`
 	Latency        DNSLatency    `yaml:"latency" since:"0.4" doc:"probing of resolvers, for the names that prefer latency"`
 
@@ -57,6 +57,9 @@ type DNSName struct {
 	Trickle  checks.Percent `yaml:"trickle" doc:"share of clients sent to their second site, to keep that path in use"`
 	Answers  []DNSAnswer    `yaml:"answers" doc:"the name's addresses; required without backup_of"`
 	BackupOf string         `yaml:"backup_of" doc:"another name: each client gets that name's address in the other site"`
+
+	MaxAddresses int          `yaml:"max_addresses" since:"0.6" default:"1" min:"1" max:"4" doc:"most addresses in one response, best first"`
+	Shed         *DNSNameShed `yaml:"shed" since:"0.6" doc:"when clients leave a busy link or a site with a low score; never by default"`
 }
 
 // DNSAnswer is one address of a name.

@@ -14,7 +14,7 @@ import (
 // DNSLatency tunes the probing of resolvers, which runs only if a name prefers latency.
 type DNSLatency struct {
 	Sources      []DNSLatencySource `yaml:"sources" doc:"source addresses of probes; by default, each site measures its default route"`
-	Allow        []netip.Prefix     `yaml:"allow" doc:"probe only these resolvers; by default, any that has proven its address"`
+	Allow        []netip.Prefix     `yaml:"allow" doc:"probe only these resolvers; those in a /24, /48 or less need no proof"`
 	Deny         []netip.Prefix     `yaml:"deny" doc:"never probe these, even if allowed"`
 	Rate         int                `yaml:"rate" default:"500" min:"1" max:"5000" doc:"limit of probes per second, for all nodes together"`
 	MaxResolvers int                `yaml:"max_resolvers" default:"500" min:"1" max:"2000" doc:"size of the table, in networks (/24 or /48)"`

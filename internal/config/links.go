@@ -19,6 +19,7 @@ type Link struct {
 	MaxDelay   time.Duration `yaml:"max_delay" doc:"limit of the answers' median delay; none by default"`
 	Effect     string        `yaml:"effect" default:"alarm" enum:"alarm,standby,down" doc:"what its failure does to services"`
 	Backends   []string      `yaml:"backends" enum:"bgp,kernel" doc:"only services that are announced by these; all by default"`
+	Load       *CheckRef     `yaml:"load" since:"0.6" doc:"check that fails while the link is busy, for DNS names that shed"`
 }
 
 // linkInterval is the default interval of a link's inline check: a window of 50 probes takes 15 s, and
@@ -105,6 +106,9 @@ func (l *Link) resolveThresholds(c *Check, doc *strict.Document, link strict.Pat
 func resolveLinks(links []Link, doc *strict.Document, p strict.Path) {
 	for i := range links {
 		hostKeywords(links[i].Addresses)
+		if load := links[i].Load; load != nil && load.Inline != nil {
+			load.Inline.resolve()
+		}
 		c := links[i].Check.Inline
 		if c == nil {
 			continue
@@ -124,6 +128,7 @@ func (v *validator) links(p strict.Path, links []Link, names map[string]strict.P
 		v.name(at.With("name"), l.Name)
 		unique(v, names, at.With("name"), l.Name, "there is a link %q already", l.Name)
 		refuseDuplicates(v, at.With("backends"), l.Backends)
+		v.linkLoad(at.With("load"), l.Load)
 		if l.Check.Group != nil {
 			v.composedLink(at, l)
 			continue

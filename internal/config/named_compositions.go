@@ -25,6 +25,7 @@ func (c *Config) expandCompositions() {
 	expandLinks := func(links []Link) {
 		for i := range links {
 			expand(&links[i].Check)
+			expand(links[i].Load)
 		}
 	}
 	expand(c.Overload)

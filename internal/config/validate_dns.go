@@ -169,10 +169,11 @@ func (d *dnsValidator) recordAddress(p strict.Path, a netip.Addr) {
 func (d *dnsValidator) backupName(p strict.Path, name *DNSName, apex string) {
 	const inherited = "cannot be combined with backup_of, which takes it from the other name"
 	d.known(p.With("backup_of"), "name with answers", policy.FQDN(name.BackupOf, apex), d.mainNames)
-	for _, key := range []string{"services", "optional_services", "trickle", "answers"} {
+	for _, key := range []string{"services", "optional_services", "trickle", "answers", "shed"} {
 		d.refuse(d.doc.Has(p.With(key)), p.With(key), inherited)
 	}
 	d.refuse(!slices.Equal(name.Prefer, []string{"region", "isp"}), p.With("prefer"), inherited)
+	d.refuse(name.MaxAddresses > 1, p.With("max_addresses"), "cannot be combined with backup_of, which gives one address")
 }
 
 func (d *dnsValidator) mainName(p strict.Path, name *DNSName) {
@@ -183,6 +184,7 @@ func (d *dnsValidator) mainName(p strict.Path, name *DNSName) {
 	d.refuse(most > policy.MaxAnswers, p.With("answers"), "there are %d of one address family; the limit is %d", most, policy.MaxAnswers)
 	d.refuse(len(name.Prefer) == 0, p.With("prefer"), "must not be empty")
 	refuseDuplicates(d.validator, p.With("prefer"), name.Prefer)
+	d.nameShed(p.With("shed"), name)
 	listed := map[string]strict.Path{}
 	checkedSites := d.nameServices(p.With("services"), name.Services, listed)
 	d.nameServices(p.With("optional_services"), name.Optional, listed)

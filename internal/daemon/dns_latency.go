@@ -80,6 +80,20 @@ func latencySettings(cfg *config.Config, self *config.Node) *latency.Settings {
 	return s
 }
 
+// withChallenges adds the settings that depend on the other nodes. One that is down counts too, because its DNS server
+// may still answer.
+func (d *Daemon) withChallenges(s latency.Settings) *latency.Settings {
+	s.Challenges = true
+	if d.cluster != nil {
+		view := d.cluster.SparseView()
+		s.Challenges = view.NodesLacking(cluster.CapabilityDNSAliases) == nil
+		if keys := d.cluster.GossipKeys(); len(keys) > 0 {
+			s.NonceSecret = latency.SharedSecret(keys[0])
+		}
+	}
+	return &s
+}
+
 // exchangeLatency exchanges measurements with the peers, and publishes the resulting plan, until ctx ends. It runs
 // outside the loop, because it waits for other nodes and encodes large tables.
 func (d *Daemon) exchangeLatency(ctx context.Context, coordinator *latency.Coordinator) {
@@ -102,7 +116,7 @@ func (d *Daemon) exchangeLatency(ctx context.Context, coordinator *latency.Coord
 			return nil
 		})
 		if err == nil && settings != nil {
-			coordinator.Exchange(ctx, settings, d.livePeers(cluster.CapabilityDNSLatency), publisher.Status().Latency, publish)
+			coordinator.Exchange(ctx, d.withChallenges(*settings), d.livePeers(cluster.CapabilityDNSLatency), publisher.Status().Latency, publish)
 		}
 		if !coordinator.Wait(ctx) {
 			return

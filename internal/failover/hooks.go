@@ -47,7 +47,7 @@ func (e *Engine) coveredByDNS(all []*service) map[string]bool {
 
 // updateDNS publishes this node's report, and the answer table if it has changed.
 func (e *Engine) updateDNS() {
-	own, table := e.dns.Update(dns.Health{Links: e.checks.Links(), Overload: e.checks.Overload()})
+	own, table := e.dns.Update(dns.Health{Links: e.checks.Links(), LinkLoads: e.checks.LinkLoads(), Overload: e.checks.Overload()})
 	e.timers.Set(&e.dnsTimer, e.dns.Deadline())
 	if published := e.node.Published.DNS; own != nil && (published == nil || !dns.SameReport(*published, *own)) {
 		e.node.Published.DNS = own

@@ -94,7 +94,14 @@ type DNSAnswer struct {
 	LinkState policy.State `json:"link_state,omitempty"`
 	Weight    int          `json:"weight"`
 	Eligible  bool         `json:"eligible"` // clients may be given it now
+
+	// These are set if the name sheds from busy links.
+	LinkLoad string `json:"link_load,omitempty"` // low, high, busy or unknown
+	LinkShed int    `json:"link_shed_percent,omitempty"`
 }
+
+// LinkLoaded reports whether the answer's link is over its limit, or sheds clients.
+func (a DNSAnswer) LinkLoaded() bool { return a.LinkLoad == "busy" || a.LinkShed > 0 }
 
 // LinkImpaired reports whether the answer has a link that is not normal.
 func (a DNSAnswer) LinkImpaired() bool { return a.Link != "" && a.LinkState != policy.Normal }
@@ -104,7 +111,7 @@ func (n DNSName) NeedsAttention() bool {
 	overridden := n.Pin != "" || n.Shift != nil
 	return n.AllDown || overridden || slices.ContainsFunc(n.Sites, func(s DNSSite) bool {
 		impaired := s.State != policy.Normal || s.Shed > 0 || s.Score < 100
-		return impaired || slices.ContainsFunc(s.Answers, DNSAnswer.LinkImpaired)
+		return impaired || slices.ContainsFunc(s.Answers, DNSAnswer.LinkImpaired) || slices.ContainsFunc(s.Answers, DNSAnswer.LinkLoaded)
 	})
 }
 
@@ -135,6 +142,7 @@ type DNSResult struct {
 	Scope   netip.Prefix `json:"scope"` // all clients in it get this answer
 	Reason  string       `json:"reason"`
 	Detail  string       `json:"detail"`
+	Others  []netip.Addr `json:"others,omitempty"` // the further addresses of the response, best first
 }
 
 // ParseDNSClient parses an address, or a prefix as in an ECS option. Empty text gives the zero address.

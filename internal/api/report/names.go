@@ -78,6 +78,8 @@ func describeSites(name *policy.Name, links map[string]policy.Health, offer poli
 		answer := control.DNSAnswer{Address: a.Address, ISP: a.ISP, Link: a.Link, Weight: a.Weight, Eligible: slices.Contains(offer.Answers, a)}
 		if a.Link != "" {
 			answer.LinkState = cmp.Or(links[a.Link].State, policy.Normal)
+			answer.LinkLoad = name.LinkLoads[a.Link].Load
+			answer.LinkShed = name.LinkLoads[a.Link].Shed
 		}
 		sites[i].Answers = append(sites[i].Answers, answer)
 	}
@@ -125,9 +127,15 @@ func (s *Snapshot) explainClient(compiled *policy.Policy, fqdn string, client ne
 			out.Resolver = resolver
 			r.Scope = scope
 		}
+		var others []netip.Addr
+		for _, other := range r.Others {
+			if other != nil {
+				others = append(others, other.Address)
+			}
+		}
 		out.Results = append(out.Results, control.DNSResult{
 			Type: steering.RecordType(r.Address), Address: r.Address, Site: r.Site, Scope: netip.PrefixFrom(client, r.Scope).Masked(),
-			Reason: r.Reason.String(), Detail: r.Reason.Describe(),
+			Reason: r.Reason.String(), Detail: r.Reason.Describe(), Others: others,
 		})
 	}
 	return out

@@ -43,7 +43,7 @@ func (e exposition) dnsLatency(l *control.DNSLatency, c *latency.Counters) {
 	}
 	e.counter("dns_latency_probes_total", "Latency probes of this node.", "result").
 		setEach(map[string]uint64{"answered": c.Answered, "lost": c.Lost, "unsent": c.Unsent})
-	e.counter("dns_latency_challenges_total", "Responses truncated so that a resolver proves its address.").set(float64(c.Challenges))
+	e.counter("dns_latency_challenges_total", "Responses with an alias by which a resolver proves its address.").set(float64(c.Challenges))
 }
 
 func (e exposition) dnsNames(names []control.DNSName) {
@@ -52,6 +52,7 @@ func (e exposition) dnsNames(names []control.DNSName) {
 	shed := e.gauge("dns_site_shed_ratio", "Share of its clients that a site sends elsewhere.", "name", "site")
 	score := e.gauge("dns_site_score", "Health score of a site for a name, 0 to 100.", "name", "site")
 	linkUp := e.gauge("dns_link_up", "Whether a link of DNS answers is up.", "link", "site")
+	linkShed := e.gauge("dns_link_shed_ratio", "Share of its clients that a link sends elsewhere.", "name", "link")
 	var seen [][2]string
 	for _, n := range names {
 		up.set(boolValue(!n.AllDown), n.Name)
@@ -59,7 +60,10 @@ func (e exposition) dnsNames(names []control.DNSName) {
 			state.set(1, n.Name, site.Site, string(site.State))
 			shed.set(float64(site.Shed)/100, n.Name, site.Site)
 			score.set(float64(site.Score), n.Name, site.Site)
-			for _, a := range site.Answers {
+			for i, a := range site.Answers {
+				if a.LinkLoad != "" && !slices.ContainsFunc(site.Answers[:i], func(b control.DNSAnswer) bool { return b.Link == a.Link }) {
+					linkShed.set(float64(a.LinkShed)/100, n.Name, a.Link)
+				}
 				if key := [2]string{a.Link, site.Site}; a.Link != "" && !slices.Contains(seen, key) {
 					seen = append(seen, key)
 					linkUp.set(boolValue(a.LinkState != policy.Down), a.Link, site.Site)

@@ -18,6 +18,7 @@ const (
 type Link struct {
 	Conf    config.Link
 	Members []string // IDs of its checks, one for each check and address
+	Load    string   // ID of its load check, or ""
 
 	composed Composed
 }
@@ -46,11 +47,25 @@ func (k *Link) Judge(state *checks.Composition, of func(id string) checks.Member
 func (m *Model) addLinks() error {
 	for _, conf := range m.Config.LinksOf(m.Self.Name) {
 		link, err := m.newLink(conf)
+		if err == nil && conf.Load != nil {
+			err = m.addLoadCheck(link)
+		}
 		if err != nil {
 			return fmt.Errorf("link %s: %w", conf.Name, err)
 		}
 		m.Links = append(m.Links, link)
 	}
+	return nil
+}
+
+func (m *Model) addLoadCheck(link *Link) error {
+	check := m.Config.CheckOfRef(link.Conf.Load)
+	spec, err := m.newSpec("load:"+link.Conf.Name, check, check.Address, "")
+	if err != nil {
+		return err
+	}
+	link.Load = spec.ID
+	m.Specs = append(m.Specs, spec)
 	return nil
 }
 

@@ -70,18 +70,22 @@ func (m *Monitor) SetPlan(plan *Plan) {
 }
 
 // Observe counts a query whose answer may depend on latency, without allocating. It returns the resolver's ranking
-// or nil, and whether to truncate the response, so that the resolver proves its address by asking over TCP.
-func (m *Monitor) Observe(source netip.Addr, proven bool) (ranking *policy.Ranking, challenge bool) {
+// or nil, and whether to challenge the resolver to prove its address. mayChallenge says that this response can carry a challenge.
+func (m *Monitor) Observe(source netip.Addr, proven, mayChallenge bool) (ranking *policy.Ranking, challenge bool) {
 	plan := m.plan.Load()
 	key := keyOf(source)
-	return plan.rankings[key], m.tracker.observe(&plan.Settings, key, source, proven)
+	return plan.rankings[key], m.tracker.observe(&plan.Settings, key, source, proven, mayChallenge && plan.Settings.Challenges)
 }
+
+// NonceSecret returns Settings.NonceSecret.
+func (m *Monitor) NonceSecret() *CookieSecret { return m.plan.Load().Settings.NonceSecret }
 
 // Report returns the proven resolvers and the latest measurements.
 func (m *Monitor) Report() *Report {
 	report := m.prober.report(m.plan.Load().Plan)
 	report.Resolvers = busiestFirst(*m.tracker.proven.Load())
 	report.Counters.Challenges = m.tracker.challenges.Load()
+	report.AnswersAliases = true
 	return report
 }
 

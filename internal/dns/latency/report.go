@@ -21,6 +21,9 @@ type Report struct {
 	Resolvers []Resolver    `json:"resolvers"` // busiest first
 	Paths     []PathResults `json:"paths"`
 	Counters  Counters      `json:"counters"`
+
+	// AnswersAliases is false for a DNS process of release 0.5.0, which may outlive the upgrade of its daemon.
+	AnswersAliases bool `json:"answers_aliases,omitempty"`
 }
 
 // Resolver is a proven address, with the recent queries of its network.

@@ -21,6 +21,11 @@ type Settings struct {
 	Rounds       int            `json:"rounds"`
 	Margin       float64        `json:"margin"` // a fraction of the slower round trip
 	MinMargin    time.Duration  `json:"min_margin"`
+
+	// Challenges means that every DNS server of the cluster answers for the aliases of challenges. Release 0.5.0 does not.
+	Challenges bool `json:"challenges,omitempty"`
+	// NonceSecret is the same on all nodes. It is nil in a cluster without a gossip key.
+	NonceSecret *CookieSecret `json:"nonce_secret,omitempty"`
 }
 
 // Source is a path with its source addresses. Without any, the kernel selects one.
@@ -42,6 +47,12 @@ func (s *Settings) Permits(address netip.Addr) bool {
 		return false
 	}
 	return len(s.Allow) == 0 || slices.ContainsFunc(s.Allow, contains)
+}
+
+// vouchesFor reports that the operator has named the resolver or its network, so that it needs no proof. A wider prefix,
+// such as that of an ISP, also contains third parties.
+func (s *Settings) vouchesFor(address netip.Addr) bool {
+	return slices.ContainsFunc(s.Allow, func(p netip.Prefix) bool { return p.Contains(address) && p.Bits() >= Network(address).Bits() })
 }
 
 // isReserved matches 0.0.0.0/8 and 240.0.0.0/4.

@@ -69,7 +69,7 @@ func newTracker(now time.Time) *tracker {
 
 // observe counts a query, and reports whether to challenge its source. It does not allocate or wait.
 // Concurrent queries of one slot may overwrite each other's update, which only makes the count approximate.
-func (t *tracker) observe(s *Settings, key networkKey, source netip.Addr, proven bool) (challenge bool) {
+func (t *tracker) observe(s *Settings, key networkKey, source netip.Addr, proven, mayChallenge bool) (challenge bool) {
 	known := (*t.proven.Load())[key]
 	if known != nil {
 		known.queries.Add(1)
@@ -77,6 +77,7 @@ func (t *tracker) observe(s *Settings, key networkKey, source netip.Addr, proven
 			return false
 		}
 	}
+	proven = proven || s.vouchesFor(source)
 	var floor uint64
 	if known == nil {
 		floor = t.floor.Load()
@@ -105,7 +106,7 @@ func (t *tracker) observe(s *Settings, key networkKey, source netip.Addr, proven
 		if t.offer(s, proof{source, queries}) {
 			value |= slotOffered
 		}
-	case value&slotChallenged == 0 && queries >= busyQueries && t.takeChallenge(s, source):
+	case mayChallenge && value&slotChallenged == 0 && queries >= busyQueries && t.takeChallenge(s, source):
 		challenge = true
 		value |= slotChallenged
 	}

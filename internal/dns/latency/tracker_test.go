@@ -39,7 +39,7 @@ func (r *trackerRig) separates(sources ...netip.Addr) bool {
 // query returns the number of challenges.
 func (r *trackerRig) query(source netip.Addr, proven bool, times int) (challenges int) {
 	for range times {
-		if r.observe(r.settings, keyOf(source), source, proven) {
+		if r.observe(r.settings, keyOf(source), source, proven, true) {
 			challenges++
 		}
 	}
@@ -140,7 +140,7 @@ func TestObserveDoesNotAllocate(t *testing.T) {
 	m := StartMonitor(&Plan{Settings: *defaults()}, nil, func() bool { return false })
 	m.Stop()
 	i := 0
-	if allocations := testing.AllocsPerRun(1000, func() { i++; m.Observe(nthNetwork(i/4), i%8 == 0) }); allocations != 0 {
+	if allocations := testing.AllocsPerRun(1000, func() { i++; m.Observe(nthNetwork(i/4), i%8 == 0, true) }); allocations != 0 {
 		t.Errorf("%v allocations", allocations)
 	}
 }

@@ -32,6 +32,9 @@ type pool struct {
 	eligible                   answerSet // the healthiest answers
 	pinned, shiftTo, shiftFrom answerSet // empty unless the site can serve
 	shift, trickle             share
+
+	addresses      int // see Name
+	shedsWithinISP bool
 }
 
 type candidate struct {
@@ -129,8 +132,10 @@ func compilePools(name *Name, links map[string]Health) (*[2]pool, error) {
 	candidates := make([]candidate, len(name.Answers))
 	countIPv4 := 0
 	for i, answer := range name.Answers {
+		link := links[answer.Link]
+		link.Shed = max(link.Shed, name.LinkLoads[answer.Link].Shed)
 		var err error
-		if candidates[i], err = newCandidate(answer, name.Sites[answer.Site], links[answer.Link]); err != nil {
+		if candidates[i], err = newCandidate(answer, name.Sites[answer.Site], link); err != nil {
 			return nil, fmt.Errorf("answer %d: %w", i+1, err)
 		}
 		if candidates[i].Address.Is4() {
@@ -174,6 +179,8 @@ func newCandidate(answer Answer, site, link Health) (candidate, error) {
 
 func newPool(name *Name, prefer []Criterion, candidates []candidate) pool {
 	p := pool{candidates: candidates, prefer: prefer, trickle: percentShare(name.Trickle)}
+	p.addresses = min(name.Addresses, MaxAddresses)
+	p.shedsWithinISP = name.ShedsWithinISP
 	p.all = math.MaxUint64 >> (MaxAnswers - len(candidates))
 	for i := range candidates {
 		candidates[i].sameSite = p.inSite(p.all, candidates[i].Site)

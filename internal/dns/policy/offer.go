@@ -55,6 +55,9 @@ func (p *pool) offered() answerSet {
 	for rest := usual; rest != 0; rest = rest.withoutFirst() {
 		from := &p.candidates[rest.first()]
 		set |= p.filter(p.eligible, func(c *candidate) bool { return c.shed < from.shed })
+		if p.addresses > 1 && from.sameSite != p.active {
+			set |= p.eligible
+		}
 		if p.trickle > 0 {
 			set |= p.eligible &^ from.sameSite
 		}

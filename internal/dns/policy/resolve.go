@@ -16,6 +16,8 @@ type Result struct {
 	// Scope is the ECS scope prefix length (RFC 7871): all clients that share these leading bits
 	// get this answer. It may be longer than the query's source prefix.
 	Scope int
+	// Others are the further addresses of the response, best first, up to the first nil. They belong to the Policy.
+	Others [MaxAddresses - 1]*Answer
 }
 
 // Resolve chooses the answer for name, as FQDN returns it, without allocating. The client is the ECS address;
@@ -47,8 +49,11 @@ func (p *Policy) resolve(name string, family Family, client netip.Addr, location
 	q.scoped = scoped
 	q.ranking = r
 	chosen, reason := q.resolveMain()
+	var others [MaxAddresses - 1]*Answer
 	if n.backup {
 		chosen, reason = q.resolveBackup(chosen)
+	} else if q.addresses > 1 {
+		others = q.resolveOthers(chosen, reason)
 	}
 	if chosen.tier == tierOutOfContact {
 		reason = ReasonOutOfContact
@@ -58,7 +63,7 @@ func (p *Policy) resolve(name string, family Family, client netip.Addr, location
 	if client.Is4In6() && q.scope > 0 {
 		q.scope += 128 - 32
 	}
-	return Result{Answer: chosen.Answer, TTL: n.ttl, Reason: reason, Scope: q.scope}, true
+	return Result{Answer: chosen.Answer, TTL: n.ttl, Reason: reason, Scope: q.scope, Others: others}, true
 }
 
 // query is one evaluation. A rule that reads the client's location or hash must lengthen scope to match.
@@ -87,8 +92,12 @@ func (q *query) resolveMain() (*candidate, Reason) {
 		reason = ReasonActive
 	}
 	if q.inShare(saltShed, chosen.shed) {
-		if others := q.accepting(q.eligible); others != 0 {
-			return q.choose(others.preferring(q.active)), ReasonShed
+		others := q.accepting(q.eligible).preferring(q.active)
+		if others != 0 && q.shedsWithinISP {
+			return q.chooseOnSameISP(others.preferring(q.weighted), chosen), ReasonShed
+		}
+		if others != 0 {
+			return q.choose(others), ReasonShed
 		}
 	}
 	if others := q.eligible &^ chosen.sameSite; others != 0 && q.inShare(saltTrickle, q.trickle) {
@@ -130,8 +139,13 @@ func (q *query) resolveBackup(main *candidate) (*candidate, Reason) {
 	if others == 0 {
 		return main, reason
 	}
+	return q.chooseOnSameISP(others, main), reason
+}
+
+// chooseOnSameISP prefers the client's ISP, and then that of its usual answer.
+func (q *query) chooseOnSameISP(set answerSet, usual *candidate) *candidate {
 	q.scope = max(q.scope, q.locationBits)
-	return q.choose(cmp.Or(q.onISP(others, q.isp), q.onISP(others, main.isp), others)), reason
+	return q.choose(cmp.Or(q.onISP(set, q.isp), q.onISP(set, usual.isp), set))
 }
 
 // accepting returns the members that do not shed this client. All sites shed

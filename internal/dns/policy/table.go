@@ -54,6 +54,16 @@ type Name struct {
 	Active string            `json:"active,omitempty"` // the site elected for all clients, as by a colocated group
 	Pin    string            `json:"pin,omitempty"`    // the site that an operator chose for all clients
 	Shift  *Shift            `json:"shift,omitempty"`
+
+	Addresses      int                 `json:"addresses,omitempty"`        // the most in one response; 0 is one
+	LinkLoads      map[string]LinkLoad `json:"link_loads,omitempty"`       // by link, if the name sheds from busy links
+	ShedsWithinISP bool                `json:"sheds_within_isp,omitempty"` // shed clients keep their ISP, whatever Prefer says
+}
+
+// LinkLoad is the load of a link, and its effect on one name.
+type LinkLoad struct {
+	Load string `json:"load"`           // for people
+	Shed int    `json:"shed,omitempty"` // percent of the link's clients to send elsewhere
 }
 
 // Answer is one address of a name.

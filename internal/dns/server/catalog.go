@@ -29,7 +29,8 @@ type catalog struct {
 	zones    map[string]*zone
 	domains  map[string]*domain
 
-	byLatency bool // some name prefers latency
+	byChallengeSuffix map[string]*domain // the steered names, by domain.challengeSuffix
+	byLatency         bool               // some name prefers latency
 }
 
 type zone struct {
@@ -49,6 +50,8 @@ type domain struct {
 	health    bool                // is a zone's feed.HealthLabel
 	answered  []*siteCounter      // nil unless it is steered
 	byLatency [2]bool             // by policy.Family
+
+	challengeSuffix string // what follows the nonce in its aliases; empty if it can have none
 }
 
 // add ignores a duplicate, because zones may share a name server.
@@ -67,7 +70,7 @@ func newCatalog(snapshot feed.Snapshot, previous *catalog) (*catalog, error) {
 	}
 	c := &catalog{
 		settings: snapshot.Settings, policy: compiled, clients: snapshot.Clients,
-		zones: map[string]*zone{}, domains: map[string]*domain{},
+		zones: map[string]*zone{}, domains: map[string]*domain{}, byChallengeSuffix: map[string]*domain{},
 	}
 	previous = cmp.Or(previous, &catalog{})
 	for i := range snapshot.Table.Zones {
@@ -147,6 +150,7 @@ func (c *catalog) addSteeredNames(zones []policy.Zone, previous *catalog) {
 		for _, name := range zone.Names {
 			fqdn := policy.FQDN(name.Name, zone.Zone)
 			d := c.addDomain(fqdn)
+			c.addChallengeName(d)
 			d.byLatency = [2]bool{c.policy.PrefersLatency(fqdn, policy.IPv4), c.policy.PrefersLatency(fqdn, policy.IPv6)}
 			if d.byLatency[policy.IPv4] || d.byLatency[policy.IPv6] {
 				c.byLatency = true

@@ -53,7 +53,7 @@ func (s *server) stopMonitor() {
 func (r *responder) verifySource(source netip.Addr, now time.Time) (wrongCookie bool) {
 	r.monitor = r.server.monitor.Load()
 	r.proven = !r.udp
-	r.challenge = false
+	r.challenged = nil
 	if edns := &r.query.edns; edns.cookie != nil {
 		valid := r.server.cookies.Reply(&r.cookie, edns.cookie, source, now)
 		r.proven = r.proven || valid
@@ -69,9 +69,13 @@ func (r *responder) asksOnlyForCookie() bool {
 }
 
 // observe counts a query without a usable client subnet, and returns the resolver's ranking or nil.
-func (r *responder) observe(d *domain, family policy.Family, source netip.Addr) (ranking *policy.Ranking) {
-	if r.monitor != nil && d.byLatency[family] {
-		ranking, r.challenge = r.monitor.Observe(source, r.proven)
+func (r *responder) observe(d *domain, family policy.Family, source netip.Addr) *policy.Ranking {
+	if r.monitor == nil || !d.byLatency[family] {
+		return nil
+	}
+	ranking, challenge := r.monitor.Observe(source, r.proven, r.mayChallenge(d))
+	if challenge {
+		r.challenged = d
 	}
 	return ranking
 }

@@ -32,6 +32,7 @@ func preferLatency(s feed.Snapshot) feed.Snapshot {
 func latencyPlan(targets ...netip.Addr) *latency.Plan {
 	plan := &latency.Plan{Settings: latency.Settings{
 		Paths: []policy.Path{{Site: "bj"}, {Site: "sh"}}, MaxResolvers: 500, Gap: time.Millisecond, Interval: 5 * time.Second, Rounds: 5,
+		Challenges: true, NonceSecret: latency.SharedSecret([]byte("key")),
 	}}
 	for _, address := range targets {
 		plan.Targets = append(plan.Targets, latency.Target{Address: address, Faster: []policy.PathSet{0, 0b01}})
@@ -80,6 +81,8 @@ func (r *responder) exchangeCookie(query *dns.Msg, source netip.Addr) (result, c
 	switch {
 	case reply.Truncated:
 		return "truncated", cookie
+	case len(reply.Answer) == 2:
+		return "alias:" + dns.Field(reply.Answer[1], 1), cookie
 	case len(reply.Answer) == 1:
 		return dns.Field(reply.Answer[0], 1), cookie
 	}
@@ -113,7 +116,7 @@ func TestCookiesAreAlwaysAnsweredAndChallengesNeedLatency(t *testing.T) {
 		source, results string
 		latency         bool
 	}{
-		{"10.2.1.1", "192.0.2.2 192.0.2.2 truncated 192.0.2.2 NOERROR BADCOOKIE", true},
+		{"10.2.1.1", "192.0.2.2 192.0.2.2 alias:192.0.2.2 192.0.2.2 NOERROR BADCOOKIE", true},
 		{"10.2.2.1", "192.0.2.2 192.0.2.2 192.0.2.2 192.0.2.2 NOERROR BADCOOKIE", false},
 	} {
 		var results []string

@@ -2,6 +2,7 @@ package server
 
 import (
 	"encoding/binary"
+	"net/netip"
 
 	"github.com/miekg/dns"
 
@@ -49,20 +50,33 @@ func (r *reply) pack(q *query, buffer []byte, limit int) []byte {
 	}
 }
 
-// appendSteered writes the usual response, one address, without allocating.
+// appendSteered writes the usual response, which has only addresses, without allocating.
 func (r *reply) appendSteered(b []byte, q *query) []byte {
 	flags := flagResponse | flagAuthoritative | q.flags&(flagRecursionDesired|flagCheckingDisabled)
 	b = binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint16(b, q.id), flags)
 	b = append(append(b, 0, 1, 0, 1, 0, 0, 0, 0), q.question...) // one question, and one answer
+	b = appendAddress(b, r.steered.Address, r.steered.TTL)
+	for _, other := range &r.steered.Others {
+		if other == nil {
+			break
+		}
+		const answerCountAt = 7
+		b[answerCountAt]++
+		b = appendAddress(b, other.Address, r.steered.TTL)
+	}
+	return b
+}
+
+func appendAddress(b []byte, ip netip.Addr, ttl uint32) []byte {
 	recordType := dns.TypeAAAA
-	octets := r.steered.Address.As16()
+	octets := ip.As16()
 	address := octets[:]
-	if r.steered.Address.Is4() {
+	if ip.Is4() {
 		recordType = dns.TypeA
 		address = octets[12:]
 	}
 	b = append(b, pointerMark, headerSize, 0, byte(recordType), 0, dns.ClassINET) // the question's name
-	return append(append(binary.BigEndian.AppendUint32(b, r.steered.TTL), 0, byte(len(address))), address...)
+	return append(append(binary.BigEndian.AppendUint32(b, ttl), 0, byte(len(address))), address...)
 }
 
 // message returns every other response, without its OPT record.
@@ -90,6 +104,11 @@ func (r *reply) message(q *query) *dns.Msg {
 	}
 	if r.steered.Address.IsValid() {
 		add(addressRecord(name, r.steered.Address, r.steered.TTL))
+	}
+	for _, other := range &r.steered.Others {
+		if other != nil {
+			add(addressRecord(name, other.Address, r.steered.TTL))
+		}
 	}
 	if r.authority != nil {
 		m.Ns = []dns.RR{r.authority}

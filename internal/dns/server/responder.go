@@ -23,10 +23,11 @@ type responder struct {
 	reply   reply
 	class   responseClass
 
-	monitor   *latency.Monitor // nil unless the server measures latency
-	cookie    [latency.CookieSize]byte
-	proven    bool // the source address is not forged
-	challenge bool
+	monitor          *latency.Monitor // nil unless the server measures latency
+	cookie           [latency.CookieSize]byte
+	proven           bool    // the source address is not forged
+	challenged       *domain // the domain whose answer gets the alias of a challenge, or nil
+	isChallengeAlias bool    // the query is for such an alias
 }
 
 // respond returns the response to packet, in buffer if it fits, or nil to send none.
@@ -53,8 +54,8 @@ func (r *responder) respond(packet []byte, source netip.Addr, now time.Time, buf
 	case wrongCookie:
 		r.reply.rcode = dns.RcodeBadCookie
 	}
-	if r.challenge {
-		r.reply.truncate()
+	if r.challenged != nil {
+		r.addChallenge(r.challenged, source, now)
 	}
 	counters := &r.server.counters
 	limit := dns.MaxMsgSize
@@ -121,7 +122,7 @@ func (r *responder) answer(source netip.Addr, now time.Time) int {
 }
 
 func (r *responder) lookUp(name []byte, source netip.Addr, now time.Time) int {
-	d, z := r.catalog.find(name)
+	d, z := r.findDomain(name, source, now)
 	switch {
 	case z == nil:
 		return dns.RcodeRefused

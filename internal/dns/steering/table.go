@@ -54,6 +54,9 @@ func TableWithLastReports(cfg *config.Config, summaries Summaries, reports, last
 		}
 		for i := range conf.Names {
 			zone.Names[i] = b.buildName(&conf.Names[i])
+			if shed := conf.Names[i].Shed; shed != nil {
+				b.applyShedding(&zone.Names[i], policy.FQDN(conf.Names[i].Name, conf.Zone), shed)
+			}
 		}
 		table.Zones = append(table.Zones, zone)
 	}
@@ -64,6 +67,9 @@ func (b *builder) buildName(conf *config.DNSName) policy.Name {
 	name := policy.Name{Name: conf.Name, TTL: uint32(conf.TTL / time.Second), BackupOf: conf.BackupOf} //nolint:gosec // at most a day
 	if conf.BackupOf != "" {
 		return name
+	}
+	if conf.MaxAddresses > 1 {
+		name.Addresses = conf.MaxAddresses
 	}
 	name.Trickle = float64(conf.Trickle)
 	name.Sites = map[string]policy.Health{}

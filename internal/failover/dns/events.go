@@ -50,6 +50,32 @@ func recordSiteChanges(node *view.Node, before, after siteStates) {
 	}
 }
 
+// recordLinkShedding journals the links whose largest share differs between two tables. The first may be nil.
+func recordLinkShedding(node *view.Node, before, after *policy.Table) {
+	was := largestShares(cmp.Or(before, after))
+	is := largestShares(after)
+	for _, link := range slices.Sorted(maps.Keys(is)) {
+		if is[link].Shed != was[link].Shed {
+			detail := fmt.Sprintf("its load is %s; sheds %d%% of its clients", is[link].Load, is[link].Shed)
+			node.Record(slog.LevelInfo, control.Event{Kind: "dns", Subject: "link " + link, What: "changed", Detail: detail})
+		}
+	}
+}
+
+func largestShares(table *policy.Table) map[string]policy.LinkLoad {
+	largest := map[string]policy.LinkLoad{}
+	for _, zone := range table.Zones {
+		for i := range zone.Names {
+			for link, load := range zone.Names[i].LinkLoads {
+				if load.Shed >= largest[link].Shed {
+					largest[link] = load
+				}
+			}
+		}
+	}
+	return largest
+}
+
 func hasSameEffect(a, b policy.Health) bool { return a.State == b.State && a.Shed == b.Shed }
 
 func displayName(name, zone string) string { return strings.TrimSuffix(policy.FQDN(name, zone), ".") }

@@ -24,7 +24,8 @@ type ownReport struct {
 
 // SameReport reports that two nodes' reports, or two versions of one, say the same.
 func SameReport(a, b cluster.DNSState) bool {
-	return a.Shed == b.Shed && maps.Equal(a.Links, b.Links) && a.Clients == b.Clients && a.Stopping == b.Stopping && SameWitness(&a, &b)
+	sameLoad := a.Shed == b.Shed && maps.Equal(a.LinkLoads, b.LinkLoads) && maps.Equal(a.NameShed, b.NameShed)
+	return sameLoad && maps.Equal(a.Links, b.Links) && a.Clients == b.Clients && a.Stopping == b.Stopping && SameWitness(&a, &b)
 }
 
 // SameWitness reports that two reports say the same about other nodes: which are missing, and which are restarting. A

@@ -35,8 +35,9 @@ type Steering struct {
 	table     *policy.Table    // nil until this node has settled
 	sites     siteStates       // the states of the sites in that table
 
-	own     ownReport
-	stopped map[string]stoppedPeer
+	own      ownReport
+	shedders map[string]*shedder // by steering.ShedKey
+	stopped  map[string]stoppedPeer
 
 	clients      string               // digest of this node's client data
 	otherClients map[string]time.Time // the live peers that have another digest, and since when
@@ -60,6 +61,7 @@ func (s *Steering) Configure() {
 		return
 	}
 	s.node.TrackSince(&s.enabledAt, true)
+	s.configureShedding()
 	s.roles = rolesOf(s.node.Config())
 	s.summaries = steering.Summaries{}
 	s.outdated = true
@@ -139,8 +141,9 @@ func (s *Steering) Summarise(in services.Inputs) {
 
 // Health is this node's health, as far as DNS answers depend on it.
 type Health struct {
-	Links    map[string]control.Condition
-	Overload control.Condition
+	Links     map[string]control.Condition
+	LinkLoads map[string]cluster.Load
+	Overload  control.Condition
 }
 
 // Update returns this node's report for gossip, and the answer table if it has changed.
@@ -151,6 +154,8 @@ func (s *Steering) Update(health Health) (*cluster.DNSState, *policy.Table) {
 		return nil, nil
 	}
 	own := s.own.update(&s.clock, s.node.Config().DNS, health, s.latestFailback())
+	own.LinkLoads = health.LinkLoads
+	own.NameShed = s.advanceShedding()
 	own.Clients = s.clients
 	own.Missing = missingNodes(s.node)
 	own.Stopping = s.node.Stopping
@@ -172,11 +177,15 @@ func (s *Steering) Update(health Health) (*cluster.DNSState, *policy.Table) {
 	}
 	table := steering.TableWithLastReports(s.node.Config(), s.summaries, reports, s.last)
 	s.outdated = false
+	if len(s.shedders) > 0 { // They have not seen these reports and this table yet.
+		s.clock.WakeAt(s.clock.Now.Add(timing.FollowUp))
+	}
 	if reflect.DeepEqual(s.table, &table) {
 		return &own, nil
 	}
 	sites := sitesByName(&table)
 	recordSiteChanges(s.node, s.sites, sites)
+	recordLinkShedding(s.node, s.table, &table)
 	s.table = &table
 	s.sites = sites
 	return &own, s.table

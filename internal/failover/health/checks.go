@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"rhid/checks"
+	"rhid/cluster"
 	"rhid/internal/api/control"
 	"rhid/internal/config"
 	"rhid/internal/config/model"
@@ -171,6 +172,28 @@ func (c *Checks) Overload() control.Condition { return c.overload }
 
 // Links returns the state of the links, by name. It must not be changed.
 func (c *Checks) Links() map[string]control.Condition { return c.links }
+
+// LinkLoads returns the results of the links' load checks, by link. It leaves out a check that cannot measure.
+func (c *Checks) LinkLoads() (loads map[string]cluster.Load) {
+	for _, link := range c.node.Model.Links {
+		current := c.byID[link.Load]
+		if current == nil || current.State == checks.Unknown || !current.Blind.IsZero() {
+			continue
+		}
+		if loads == nil {
+			loads = map[string]cluster.Load{}
+		}
+		switch {
+		case current.State == checks.Down:
+			loads[link.Conf.Name] = cluster.LoadBusy
+		case current.Degraded:
+			loads[link.Conf.Name] = cluster.LoadHigh
+		default:
+			loads[link.Conf.Name] = cluster.LoadLow
+		}
+	}
+	return loads
+}
 
 // Status returns a copy of the checks' states, by ID.
 func (c *Checks) Status() map[string]status.Check {

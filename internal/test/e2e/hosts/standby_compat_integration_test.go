@@ -21,7 +21,7 @@ func TestStandbyOfTheLatestReleaseIsUntested(t *testing.T) {
 	p.lb1.Rhid("drain", "node:lb1", "--wait", "30s")
 	p.waitReadiness(control.StandbyUntested, "no-peer")
 	for _, a := range p.status(p.lb1).Alarms {
-		if a.Code != cluster.ProblemDigest { // The release cannot read the key, so the files do differ.
+		if a.Code != string(cluster.ProblemDigest) { // The release cannot read the key, so the files do differ.
 			t.Errorf("unexpected alarm: %+v", a)
 		}
 	}

@@ -1,6 +1,6 @@
 //go:build integration
 
-// Package latency tests DNS steering by measured round trips, as clients see it through unbound and BIND.
+// Package latency tests DNS steering by measured round trips, as clients see it through Unbound, BIND and PowerDNS.
 package latency
 
 import (
@@ -38,7 +38,9 @@ type resolver struct {
 	home, away    site
 }
 
-var resolvers = []resolver{{"unbound", "100.66.0.53", beijing, shanghai}, {"bind", "100.98.0.53", shanghai, beijing}}
+var resolvers = []resolver{
+	{"unbound", "100.66.0.53", beijing, shanghai}, {"bind", "100.98.0.53", shanghai, beijing}, {"pdns", "100.66.1.53", beijing, shanghai},
+}
 
 func home(r resolver) site { return r.home }
 func away(r resolver) site { return r.away }
@@ -66,9 +68,15 @@ func startNetwork(t *testing.T) *network {
 			return n.Node(s.node).Ask("/v1/status", &status) == nil && status.DNS.Current && status.DNS.Latency != nil
 		})
 	}
-	n.Node("bind").RefuseTCP(53) // only its cookie can prove its address
+	for _, s := range sites {
+		n.Node(s.node).Must("nft", "table ip blocked { chain in { type filter hook input priority 0; tcp dport 53 drop; }; }")
+	}
+	n.Node("pdns").Start("pdns", "pdns_recursor", "--config-dir=/etc/powerdns")
 	n.Node("bind").Start("named", "named", "-g", "-4", "-n", "1", "-c", "/etc/bind/lab.conf")
 	n.Node("unbound").Start("unbound", "unbound", "-d", "-c", "/etc/unbound/lab.conf")
+	for _, r := range resolvers {
+		n.WaitFor("the first answer of "+r.node, time.Minute, func() bool { return net.ParseIP(n.lookup(r, r.address, "")) != nil })
+	}
 	return n
 }
 
@@ -88,8 +96,8 @@ func (n *network) lookup(r resolver, server, subnet string) (result string) {
 	}
 	n.Node(r.node).Go(func() {
 		reply, _, err := (&dns.Client{Timeout: 5 * time.Second}).Exchange(query, server+":53")
-		if result = fmt.Sprint(reply, err); err == nil && len(reply.Answer) == 1 {
-			result = dns.Field(reply.Answer[0], 1)
+		if result = fmt.Sprint(reply, err); err == nil && len(reply.Answer) > 0 {
+			result = dns.Field(reply.Answer[len(reply.Answer)-1], 1)
 		}
 	})
 	return result
@@ -99,7 +107,9 @@ func (n *network) lookup(r resolver, server, subnet string) (result string) {
 func (n *network) check(want func(resolver) site, reason string) error {
 	var failure error
 	for _, r := range resolvers {
-		if got := n.lookup(r, r.address, ""); got != want(r).answer {
+		if got := n.lookup(r, r.address, ""); net.ParseIP(got) == nil {
+			n.t.Errorf("a look-up through %s has failed: %s", r.node, got)
+		} else if got != want(r).answer {
 			failure = fmt.Errorf("%s answers %s, want %s", r.node, got, want(r).answer)
 		}
 		for _, s := range sites {
@@ -162,7 +172,7 @@ func (n *network) jitter(duration time.Duration, want func(resolver) site) {
 func TestResolversGetTheFasterSite(t *testing.T) {
 	n := startNetwork(t)
 	n.setDelays(fast, slow)
-	n.within("both resolvers are measured", home, "latency")
+	n.within("all resolvers are measured", home, "latency")
 
 	n.setDelays(slow, fast)
 	n.within("the faster site wins against the region", away, "latency")

@@ -1,4 +1,4 @@
-# Two sites and two resolvers. Each resolver reaches each site through a wire of its own, which the test delays.
+# Two sites and three resolvers. Each resolver reaches each site through a wire of its own, which the test delays.
 name: latency
 topology:
   defaults:
@@ -24,6 +24,8 @@ topology:
         - ip addr add 203.0.113.11/32 dev lo
         - ip route add 100.66.0.0/24 via 10.1.1.2
         - ip route add 100.98.0.0/24 via 10.1.2.2
+        - ip addr add 10.1.3.1/30 dev eth4
+        - ip route add 100.66.1.0/24 via 10.1.3.2
         - install -m 600 /etc/rhid/gossip.keys.lab /etc/rhid/gossip.keys
     sh:
       binds: *site-binds
@@ -35,6 +37,8 @@ topology:
         - ip addr add 198.51.100.11/32 dev lo
         - ip route add 100.66.0.0/24 via 10.2.1.2
         - ip route add 100.98.0.0/24 via 10.2.2.2
+        - ip addr add 10.2.3.1/30 dev eth4
+        - ip route add 100.66.1.0/24 via 10.2.3.2
         - install -m 600 /etc/rhid/gossip.keys.lab /etc/rhid/gossip.keys
     # The resolvers have routes only to the name servers and to the configured source addresses.
     unbound:
@@ -53,6 +57,16 @@ topology:
         - ip addr add 100.98.0.53/32 dev lo
         - ip route add 203.0.113.0/24 via 10.1.2.1 dev eth1 onlink src 100.98.0.53
         - ip route add 198.51.100.0/24 via 10.2.2.1 dev eth2 onlink src 100.98.0.53
+    pdns:
+      binds: [recursor.conf:/etc/powerdns/recursor.conf:ro]
+      exec:
+        - ip addr add 10.1.3.2/30 dev eth1 noprefixroute
+        - ip addr add 10.2.3.2/30 dev eth2 noprefixroute
+        - ip addr add 100.66.1.53/32 dev lo
+        - ip route add 203.0.113.0/24 via 10.1.3.1 dev eth1 onlink src 100.66.1.53
+        - ip route add 198.51.100.0/24 via 10.2.3.1 dev eth2 onlink src 100.66.1.53
+    pdns-bj: {}
+    pdns-sh: {}
     unbound-bj: {}
     unbound-sh: {}
     bind-bj: {}
@@ -67,3 +81,7 @@ topology:
     - endpoints: ["bind-bj:eth2", "bind:eth1"]
     - endpoints: ["sh:eth3", "bind-sh:eth1"]
     - endpoints: ["bind-sh:eth2", "bind:eth2"]
+    - endpoints: ["bj:eth4", "pdns-bj:eth1"]
+    - endpoints: ["pdns-bj:eth2", "pdns:eth1"]
+    - endpoints: ["sh:eth4", "pdns-sh:eth1"]
+    - endpoints: ["pdns-sh:eth2", "pdns:eth2"]
