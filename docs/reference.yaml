@@ -428,6 +428,8 @@ sites:
         effect: down
         # only services that are announced by these; all by default (bgp, kernel)
         backends: [bgp]
+        # check that fails while the link is busy, for DNS names that shed
+        load: uplink-load
 
 # the load-balancer hosts
 nodes:
@@ -987,7 +989,7 @@ checks:
   sign-web:
     type: https
     # request method (default GET)
-    method: GET
+    method: POST
     # path, with query where needed (default /)
     path: /healthz
     # Host header; the target by default
@@ -995,6 +997,8 @@ checks:
     # more request headers
     headers:
       X-Probe: rhid
+    # request body; give its Content-Type in headers
+    body: ping
     # expected status codes and ranges, as in [200-299, 301] (default 200-299)
     expect_status: ["200-299"]
     # regular expression (RE2) that must match within the first 256 KiB of the body
@@ -1059,7 +1063,7 @@ checks:
     # PROXY header for each connection; none by default (v1, v2)
     proxy_protocol: v2
     # request method (default GET)
-    method: GET
+    method: POST
     # path, with query where needed (default /)
     path: /healthz
     # Host header; the target by default
@@ -1067,6 +1071,8 @@ checks:
     # more request headers
     headers:
       X-Probe: rhid
+    # request body; give its Content-Type in headers
+    body: ping
     # expected status codes and ranges, as in [200-299, 301] (default 200-299)
     expect_status: ["200-299"]
     # regular expression (RE2) that must match within the first 256 KiB of the body
@@ -1105,6 +1111,36 @@ checks:
     device: eth1
     # addresses that must be on it, alone or with their prefix length
     addresses: [10.1.0.11/24]
+  uplink-load:
+    type: utilisation
+    address: "10.1.0.1:161"
+    # name of the interface, on this host or at the SNMP agent; required
+    device: Gi0/1
+    # what the link carries each second in one direction, such as 200Mbit or 10Gbit; required
+    capacity: "200Mbit"
+    # traffic that counts; both judges the busier direction (both, in, out; default both)
+    direction: both
+    # share of the capacity above which the check fails (default 80%)
+    limit: 80%
+    # share above which the check is degraded; three quarters of limit by default
+    warn: 60%
+    # time over which the traffic is averaged (default 20s)
+    average: 20s
+    # user that reads the target by SNMPv3, with AES-128
+    user: rhid
+    # file whose first line is the user's authentication password
+    auth_file: /etc/rhid/snmp.auth
+    # file whose first line is the user's privacy (encryption) password
+    priv_file: /etc/rhid/snmp.priv
+    # authenticate the user with SHA-1 instead of SHA-256, for older routers
+    sha1: false
+  uplink-load-v2c:
+    type: utilisation
+    address: "10.1.0.2:161"
+    device: Gi0/1
+    capacity: "200Mbit"
+    # file whose first line is the community, to read the target by SNMPv2c
+    community_file: /etc/rhid/snmp.community
 
 # the business services
 services:
@@ -1407,6 +1443,14 @@ dns:
               weight: 70
           # most addresses in one response, best first (default 1)
           max_addresses: 1
+          # when clients leave a busy link or a site with a low score; never by default
+          shed:
+            # shed from a link while its load check fails
+            links: false
+            # shed from a site while its score is below this; 0: never
+            below_score: 75
+            # score at which a site gets its clients back (default 100)
+            resume_score: 100
         - name: ebank2
           prefer: [region, isp]
           # another name: each client gets that name's address in the other site

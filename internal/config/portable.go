@@ -14,12 +14,12 @@ func (c *Check) PortableOptions() checks.Options {
 	options.Elem().Set(original)
 	byKey := map[string]reflect.Value{}
 	for _, field := range reflect.VisibleFields(original.Type()) {
-		if field.IsExported() && field.Type.Kind() == reflect.String {
+		if field.IsExported() {
 			byKey[field.Tag.Get("yaml")] = options.Elem().FieldByIndex(field.Index)
 		}
 	}
 	for key, value := range byKey {
-		if value.String() == "" {
+		if value.IsZero() {
 			continue
 		}
 		switch {
@@ -29,6 +29,11 @@ func (c *Check) PortableOptions() checks.Options {
 		case key == "secret_file":
 			value.SetZero()
 			byKey["secret"].SetString("placeholder")
+		case key == "community_file", key == "auth_file", key == "priv_file":
+			// These keys have no inline form. Without any SNMP key, the check is still valid: it reads local counters.
+			value.SetZero()
+			byKey["user"].SetZero()
+			byKey["sha1"].SetZero()
 		case key == "ca_file", key == "cert_file", key == "key_file", key == "user" && c.Type == "exec":
 			value.SetZero()
 		}
