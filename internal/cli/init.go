@@ -18,19 +18,31 @@ import (
 func newInitCmd() *cobra.Command {
 	var dir string
 	var setup starter.Setup
-	questions := append(setup.Questions(), setup.AllowQuestion())
+	questions := setup.LayoutQuestions()
 	cmd := &cobra.Command{
 		Use:   "init",
 		Short: "Write a first configuration, its keys and the routers' texts",
-		Long: `Writes rhid.yaml for one service, a gossip key, a BGP password and the
-configuration of each router. At a terminal it asks for what the flags leave
-out. It never overwrites a file.
+		Long: `Writes rhid.yaml, a gossip key, a BGP password and the configuration of each
+router. At a terminal it asks for what the flags leave out. It never overwrites
+a file.
+
+For several sites, write a site's name before its nodes, routers and AS numbers.
+For several services, write a service's name before its VIPs, ports and main
+node. A name applies until the same flag's next name. A router, AS number or port
+that follows no name is for every site or service without one of its own.
+
+A service's takeover order is its main node, the spares of that site, the site's
+other nodes, and then the other sites. A spare is no service's main node.
 
 The routers accept the /24 or /64 around each VIP, so that a later service there
 needs no change at a router; --allow chooses other ranges. If a node or a router
 is in that block, they accept only the VIP.`,
 		Example: "  rhid init --node lb-1=10.1.0.11 --node lb-2=10.1.0.12 --router 10.1.0.1 \\\n" +
-			"    --router-asn 65000 --asn 65010 --vip 10.255.0.10 --port 8080",
+			"    --router-asn 65000 --asn 65010 --vip 10.255.0.10 --port 8080\n" +
+			"  rhid init --node bj:lb-1=10.1.0.11,lb-2=10.1.0.12 --node sh:lb-3=10.2.0.11 \\\n" +
+			"    --router bj=10.1.0.1,sh=10.2.0.1 --router-asn bj=65000,sh=65100 --asn 65010 \\\n" +
+			"    --vip atm=10.255.0.10,pos=10.255.0.20 --port atm=8001,pos=8002 \\\n" +
+			"    --main atm=lb-1,pos=lb-2",
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) > 0 {
 				return fmt.Errorf("%q belongs to no flag; repeat the flag, or join its values with commas", args[0])
@@ -42,15 +54,20 @@ is in that block, they accept only the VIP.`,
 			if err := ask(cmd, questions); err != nil {
 				return err
 			}
+			services := setup.Services()
+			if cmd.Flags().Changed("service") && (len(services) > 1 || services[0].Name != setup.Service) {
+				return usageError{errors.New("--service: leave it out, because --vip names the services")}
+			}
 			if err := writeFiles(newPage(cmd), dir, setup.Files); err != nil {
 				return err
 			}
+			printTakeoverOrders(newPage(cmd), services)
 			printNextSteps(newPage(cmd), dir, &setup)
 			return nil
 		},
 	}
 	addSetupFlags(cmd, &setup, questions)
-	cmd.Flags().StringVar(&setup.Service, "service", "web", "name of the service")
+	cmd.Flags().StringVar(&setup.Service, "service", "web", "name of the only service; --vip can name several")
 	cmd.Flags().StringVar(&dir, "dir", ".", "`directory` for the files")
 	return cmd
 }
@@ -78,7 +95,8 @@ func ask(cmd *cobra.Command, questions []*starter.Question) error {
 	var errs []error
 	asked := false
 	for _, q := range questions {
-		worthAsking := q.Propose == nil || (asked && errs == nil)
+		obvious := q.Obvious != nil && q.Obvious()
+		worthAsking := q.Propose == nil || (asked && errs == nil && !obvious)
 		if interactive && len(q.Words) == 0 && worthAsking {
 			asked = true
 			if err := askUntilValid(out, lines, q); err != nil {
@@ -110,6 +128,13 @@ func askUntilValid(out *screen, lines *bufio.Scanner, q *starter.Question) error
 			return nil
 		}
 		fmt.Fprintln(out, err)
+	}
+}
+
+func printTakeoverOrders(p page, services []starter.Service) {
+	fmt.Fprintln(p, "\nTakeover order, the main node first:")
+	for _, service := range services {
+		fmt.Fprintf(p, "  %s: %s\n", service.Name, strings.Join(service.Order, ", "))
 	}
 }
 

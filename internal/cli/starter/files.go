@@ -71,8 +71,10 @@ func (s *Setup) Files() ([]File, error) {
 		if slices.Contains(s.Routers, vip.Addr()) || slices.ContainsFunc(s.Nodes, func(n Node) bool { return n.Address == vip.Addr() }) {
 			return nil, fmt.Errorf("--vip %s is the address of a node or a router; a VIP needs one of its own", vip.Addr())
 		}
-		if !slices.ContainsFunc(s.Routers, func(router netip.Addr) bool { return router.Is4() == vip.Addr().Is4() }) {
-			return nil, fmt.Errorf("--vip %s: no --router has an address of its family", vip.Addr())
+		for _, site := range s.Sites() {
+			if !slices.ContainsFunc(site.Routers, func(router netip.Addr) bool { return router.Is4() == vip.Addr().Is4() }) {
+				return nil, fmt.Errorf("--vip %s: no --router has an address of its family in the site %s", vip.Addr(), site.Name)
+			}
 		}
 	}
 	var text bytes.Buffer

@@ -24,6 +24,10 @@ type Setup struct {
 	Allow           []netip.Prefix // nil for the proposal; see Allowed
 
 	AnyAddress bool // its Questions also accept loopback and link-local addresses
+
+	// The answers to LayoutQuestions divide the nodes and routers into sites, and the VIPs into services.
+	sites    []Site
+	services []Service
 }
 
 // Node is a load balancer.
@@ -39,6 +43,8 @@ type Question struct {
 
 	// Propose returns the default answer. It is nil if an answer is required.
 	Propose func() string
+	// Obvious reports that the default answer is not worth a question. It may be nil.
+	Obvious func() bool
 
 	parse func([]string) error
 }
