@@ -100,7 +100,7 @@ func gapTemplate(e *control.Evidence) string {
 	case e.Basis == control.BasisUnconfirmedLoss:
 		return "the probes of {port} have just been lost"
 	case e.Basis == control.BasisSilentNode:
-		return "clients go to a node that this one cannot hear"
+		return "clients may go to a node that this one cannot hear"
 	case e.Basis == control.BasisCutOff:
 		return "this node is cut off"
 	case e.Basis == control.BasisShadow:
