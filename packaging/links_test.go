@@ -182,6 +182,7 @@ func TestTranslationsAgree(t *testing.T) {
 	alarms := regexp.MustCompile("(?m)^\\| `[^|]+\\| (?:critical|warning|info) ")
 	for page, untranslated := range map[string]*regexp.Regexp{
 		"README": examples, "docs/getting-started/start": examples, "docs/getting-started/production": examples,
+		"docs/getting-started/how-it-works": examples, "docs/getting-started/two-data-centres": examples,
 		"docs/reference/alarms": alarms,
 	} {
 		english := untranslated.FindAllString(text(t, "..", page+".md"), -1)

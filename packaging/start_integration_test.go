@@ -39,10 +39,14 @@ type reader struct {
 	prefix string           // where rhid is installed on the others
 	update bool
 	typed  int
+	varies *regexp.Regexp       // what differs between runs besides times; may be nil
 	rhid   map[string]*lab.Proc // by host
 }
 
 var prompt = regexp.MustCompile(`(?s)^([a-z0-9-]+)[#$] (.*)$`)
+
+// scriptName finds the path in a script's first comment.
+var scriptName = regexp.MustCompile(`^#!/bin/sh\n# (/root/\S+)`)
 
 // readPage runs a page that has at least so many commands.
 func (r *reader) readPage(path string, commands int) {
@@ -67,6 +71,8 @@ func (r *reader) read(page string) string {
 			writeFile(r.t, r.hosts["lb-bj-1"].file("/root/rhid.yaml"), text, 0o644)
 		case kind == "diff fragment":
 			r.hosts["lb-bj-1"].patch(text)
+		case kind == "sh" && scriptName.MatchString(text):
+			writeFile(r.t, r.hosts["lb-bj-1"].file(scriptName.FindStringSubmatch(text)[1]), text, 0o755)
 		case kind == "console":
 			b = "console\n" + r.console(text)
 		}
@@ -107,7 +113,7 @@ const omitted = "...\n"
 func (r *reader) enter(host, line, shown string) string {
 	r.t.Helper()
 	began := time.Now()
-	readOnly := regexp.MustCompile(`^(rhid status|rhid doctor|vtysh -c|curl)`).MatchString(line)
+	readOnly := regexp.MustCompile(`^(rhid (status|doctor|explain|plan|audit)|vtysh -c|curl)`).MatchString(line)
 	last := "none"
 	for {
 		printed, err := r.run(host, line)
@@ -116,29 +122,35 @@ func (r *reader) enter(host, line, shown string) string {
 			lines := strings.Split(printed, "\n")
 			printed = omitted + strings.Join(lines[max(0, len(lines)-1-strings.Count(end, "\n")):], "\n")
 		}
-		same := timeless(printed) == timeless(shown)
-		if r.update {
-			same = !readOnly || (timeless(printed) == last && time.Since(began) > 8*time.Second)
+		same := r.timeless(printed) == r.timeless(shown)
+		if r.update && !same {
+			settled := r.timeless(printed) == last && (shown == "" || time.Since(began) > startWait*2/3)
+			same = !readOnly || settled
 		}
 		if same && err == nil {
+			r.t.Logf("%s# %s\n%s", host, line, printed)
 			return strings.TrimPrefix(printed+"\n", "\n")
 		}
-		last = timeless(printed)
+		last = r.timeless(printed)
 		if !readOnly || time.Since(began) > startWait {
-			r.t.Fatalf("%s# %s: %v; printed (-page +here):\n%s", host, line, err, cmp.Diff(shown, printed))
+			r.t.Fatalf("%s# %s: %v; printed (-page +here):\n%s", host, line, err, cmp.Diff(shown, printed)+printed)
 		}
 		time.Sleep(time.Second)
 	}
 }
 
 var (
-	times  = regexp.MustCompile(`\b\d+(\.\d+)?(ms|s|m|h|d)(\d+[a-z])?\b|\d{4}-\d\d-\d\d|\d\d:\d\d:\d\d( [+-]\d{4})?|\b[0-9a-f]{12}\b`)
+	times  = regexp.MustCompile(`\b(\d+(\.\d+)?(ms|s|m|h|d))+\b|\d{4}-\d\d-\d\d|\d\d:\d\d:\d\d( [+-]\d{4})?|\b[0-9a-f]{12}\b`)
 	spaces = regexp.MustCompile(`[ -]{2,}|\s+\n`)
 )
 
 // timeless masks times and digests, which differ between runs.
-func timeless(text string) string {
-	return spaces.ReplaceAllString(times.ReplaceAllString(text, "T"), " ")
+func (r *reader) timeless(text string) string {
+	text = times.ReplaceAllString(text, "T")
+	if r.varies != nil {
+		text = r.varies.ReplaceAllString(text, " ")
+	}
+	return spaces.ReplaceAllString(text, " ")
 }
 
 // run runs a command as root in /root. It emulates scp to routers, which have no sshd, their sysctl, a reboot and HAProxy's unit.

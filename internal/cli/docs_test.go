@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -83,14 +84,17 @@ var (
 func commands(line string) [][]string {
 	var all [][]string
 	begins := true
+	inRhid := false
 	for _, w := range word.FindAllString(line, -1) {
 		switch {
 		case strings.HasPrefix(w, "#") || strings.HasPrefix(w, ">"):
 			return all
 		case begins && w == "rhid":
 			all = append(all, nil)
+			inRhid = true
 		case w == "|" || w == "&&":
-		case len(all) > 0:
+			inRhid = false
+		case inRhid:
 			all[len(all)-1] = append(all[len(all)-1], strings.Trim(w, `[]'"`))
 		}
 		begins = w == "|" || w == "&&"
@@ -151,7 +155,7 @@ func validateTemplate(text string) error {
 
 // others are the programs besides rhid that the manual calls.
 var others = regexp.MustCompile(
-	`^(apt|chown|cp|curl|go|install|journalctl|ip|make|nft|openssl|reboot|scp|sudo|sysctl|systemctl|tar|vtysh)\s`)
+	`^(\./\S+|apt|cat|chown|cp|curl|for|go|install|journalctl|ip|make|nft|openssl|reboot|rm|scp|sudo|sysctl|systemctl|tar|touch|vtysh)\s`)
 
 // validateShell reports invalid rhid commands and unknown programs.
 func validateShell(t *testing.T, text string) error {
@@ -171,8 +175,8 @@ func validateShell(t *testing.T, text string) error {
 	return errors.Join(errs...)
 }
 
-// Every configuration and command in the manual must be valid. Two labels exempt a block:
-// "text" is not meant to be copied, and "… fragment" is part of another program's file.
+// Every configuration and command in the manual must be valid. Three labels exempt a block:
+// "text" and "mermaid" are not meant to be copied, and "… fragment" is part of another program's file.
 func TestManualExamplesAreValid(t *testing.T) {
 	pages, err := filepath.Glob("../../docs/*/*.md")
 	if err != nil {
@@ -203,6 +207,8 @@ func (b *block) check(t *testing.T) error {
 		return validateConfig(t, b.text)
 	case b.kind == "json template":
 		return validateTemplate(b.text)
+	case b.kind == "sh" && strings.HasPrefix(b.text, "#!/bin/sh\n"): // the page's lab test runs it
+		return exec.CommandContext(t.Context(), "sh", "-n", "-c", b.text).Run()
 	case b.kind == "sh":
 		return validateShell(t, b.text)
 	case b.kind == "console":
@@ -211,7 +217,7 @@ func (b *block) check(t *testing.T) error {
 			typed.WriteString(m[1] + "\n")
 		}
 		return validateShell(t, typed.String())
-	case b.kind == "text" || strings.HasSuffix(b.kind, " fragment"):
+	case b.kind == "text" || b.kind == "mermaid" || strings.HasSuffix(b.kind, " fragment"):
 		return nil
 	default:
 		return fmt.Errorf("nothing checks a block of kind %q", b.kind)

@@ -1,0 +1,42 @@
+//go:build integration
+
+package packaging
+
+import (
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"rhid/internal/test/lab"
+)
+
+const twoDataCentresPage = "../docs/getting-started/two-data-centres.md"
+
+// TestTwoDataCentresPage runs the M+N case study as printed, from the package, and compares its output.
+func TestTwoDataCentresPage(t *testing.T) {
+	t.Parallel()
+	startBank(t).readPage(twoDataCentresPage, 30)
+}
+
+// TestIncidentPage sets up the case study's cluster, and then follows the incident and its reports.
+func TestIncidentPage(t *testing.T) {
+	t.Parallel()
+	r := startBank(t)
+	setup, _, found := strings.Cut(text(t, ".", twoDataCentresPage), "## Ask what a failure would do")
+	if !found {
+		t.Fatal("the case study does not say where its setup ends")
+	}
+	r.read(setup)
+	r.typed = 0
+	// The reports have measurements, counts and hashes, whose lengths also move the line breaks.
+	r.varies = regexp.MustCompile(`\b[0-9a-f]{16,}\b|\d|\s`)
+	r.readPage("../docs/how-to/incident.md", 12)
+}
+
+func startBank(t *testing.T) *reader {
+	t.Helper()
+	deb := one(t, filepath.Join(buildPackages(t, "package"), "*.deb"))
+	l := lab.Start(t, "testdata/bank/bank.clab.yml", lab.Options{})
+	return &reader{t: t, lab: l, hosts: bootWithSSH(t, l, deb, "lb-bj-1", "lb-bj-2", "lb-bj-3", "lb-bj-4", "lb-sh-1"), update: *update}
+}
