@@ -14,9 +14,10 @@ import (
 func TestPortMissingFromStandbysFirewall(t *testing.T) {
 	t.Parallel()
 	p := startPair(t, design{})
+	p.loadProductionFirewall(toVIP + " tcp dport 8583 accept")
 	terminals := p.client.StartTerminals(secondPort, lab.TerminalOptions{Held: 6, RequestEvery: 200 * time.Millisecond})
 	connections := p.client.Probe(secondPort, 100*time.Millisecond)
-	p.lb2.Must("nft", "table inet filter { chain input { type filter hook input priority 0; tcp dport 8583 drop; }; }")
+	p.lb2.Must("sh", "-c", "sed -i /8583/d /etc/nftables.conf && nft -f /etc/nftables.conf")
 	took := p.WaitFor("the alarm", time.Minute, func() bool { return len(p.observe(time.Second)) > 0 })
 	t.Logf("reported after %v", took)
 	if web := p.status(p.lb1).Services[0]; web.State != control.StateDegraded || web.Delivery != control.DeliveryServed {
