@@ -9,8 +9,8 @@ import (
 
 // A field that the comparison missed would never be gossiped when it alone changes.
 func TestSameServiceStateComparesEveryField(t *testing.T) {
-	original := ServiceState{Paths: []Path{{}}}
-	changed := ServiceState{Paths: []Path{{}}, Attempt: new(Attempt)}
+	original := ServiceState{Paths: []Path{{}}, Readiness: new(Readiness)}
+	changed := ServiceState{Paths: []Path{{}}, Attempt: new(Attempt), Readiness: new(Readiness)}
 	var visit func(name string, v reflect.Value)
 	visit = func(name string, v reflect.Value) {
 		switch {
