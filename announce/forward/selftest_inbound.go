@@ -23,7 +23,8 @@ const (
 )
 
 func (w *ruleWriter) writeInboundTest(fromTunnelRule func(...clause)) {
-	isTest := append(nft.HeaderIs(unix.IPPROTO_TCP, 4, []byte(testNumbers[:4])...), nft.LoadHeader(1, 8, 4), nft.Equals([]byte(testNumbers[4:])...))
+	isTest := append(nft.HeaderIs(unix.IPPROTO_TCP, 4, []byte(testNumbers[:4])...),
+		nft.LoadHeader(1, 8, 4), nft.Equals([]byte(testNumbers[4:])...))
 	if w.plan.conntrack { // unlike a client's packet, the test packet belongs to no connection
 		fromTunnelRule(isTest, clause{&expr.Notrack{}})
 	}

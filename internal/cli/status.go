@@ -118,6 +118,13 @@ func printStatus(p page, s control.Status, parts []string, now time.Time) {
 	if s.Shadow != nil { // it has no paths, routes or sessions
 		return
 	}
+	printNetwork(p, s, parts, now)
+}
+
+// printNetwork prints the parts of the status that say whether traffic can reach the nodes.
+func printNetwork(p page, s control.Status, parts []string, now time.Time) {
+	all := len(parts) == 0
+	show := func(part string) bool { return all || slices.Contains(parts, part) }
 	if show("standbys") {
 		printStandbys(p, s.Services, !all)
 	}

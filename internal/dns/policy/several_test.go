@@ -23,7 +23,8 @@ func TestSeveralAddressesAndShedding(t *testing.T) {
 	} {
 		n := Name{Name: "www", Addresses: MaxAddresses, ShedsWithinISP: true, Sites: map[string]Health{}, LinkLoads: map[string]LinkLoad{}}
 		for i, link := range []string{"ax", "ay", "bx", "by"} {
-			n.Answers = append(n.Answers, Answer{Address: netip.AddrFrom4([4]byte{192, 0, 2, byte(i + 1)}), Site: link[:1], ISP: link[1:], Link: link})
+			address := netip.AddrFrom4([4]byte{192, 0, 2, byte(i + 1)})
+			n.Answers = append(n.Answers, Answer{Address: address, Site: link[:1], ISP: link[1:], Link: link})
 		}
 		tt.edit(&n)
 		pools, err := compilePools(&n, nil)
