@@ -14,22 +14,22 @@ func (s *Setup) LayoutQuestions() []*Question {
 	for _, q := range questions {
 		switch q.Flag {
 		case "node":
-			q.Help = "a load balancer's host name and address, as `[SITE:]NAME=ADDRESS`"
+			q.Help = "a load balancer's host name and address, as `NAME=ADDRESS` or SITE:NAME=ADDRESS"
 			q.parse = s.parseSites
 		case "router":
-			q.Help = "a BGP router, as `[SITE=]ADDRESS`; may be repeated"
+			q.Help = "`address` of a BGP router, or SITE=ADDRESS; may be repeated"
 			q.parse = s.parseSiteRouters
 		case "router-asn":
-			q.Help = "AS of the routers, as `[SITE=]NUMBER`"
+			q.Help = "AS `number` of the routers, or SITE=NUMBER"
 			q.parse = s.parseSiteASNs(func(site *Site, asn uint32) { site.RouterASN = asn })
 		case "asn":
-			q.Help = "AS of the nodes, as `[SITE=]NUMBER`"
+			q.Help = "AS `number` of the nodes, or SITE=NUMBER"
 			q.parse = s.parseSiteASNs(func(site *Site, asn uint32) { site.ASN = asn })
 		case "vip":
-			q.Help = "a virtual IP address, as `[SERVICE=]ADDRESS`; may be repeated"
+			q.Help = "virtual IP `address`, or SERVICE=ADDRESS; may be repeated"
 			q.parse = s.parseServices
 		case "port":
-			q.Help = "a TCP port, as `[SERVICE=]PORT`; a service's first is health-checked"
+			q.Help = "TCP `port`, or SERVICE=PORT; a service's first is health-checked"
 			q.parse = s.parseServicePorts
 		}
 	}
@@ -39,7 +39,7 @@ func (s *Setup) LayoutQuestions() []*Question {
 func (s *Setup) mainQuestion() *Question {
 	return &Question{
 		Flag:    "main",
-		Help:    "a service's main node, as `[SERVICE=]NODE`; the nodes in turn by default",
+		Help:    "the service's main `node`, or SERVICE=NODE; the nodes in turn by default",
 		Prompt:  "The main node of each service",
 		Example: "atm=lb-1",
 		Obvious: func() bool { return len(s.services) < 2 },
