@@ -26,7 +26,10 @@ func withNames(snap *report.Snapshot) *report.Snapshot {
 		names = append(names, policy.Name{Name: fmt.Sprint("n", i), Answers: answers[:1]})
 	}
 	names = append(names,
-		policy.Name{Name: "ebank", Answers: answers, Sites: map[string]policy.Health{"bj": {State: policy.Busy, Shed: 20, Score: 100}}},
+		policy.Name{
+			Name: "ebank", Answers: answers, Sites: map[string]policy.Health{"bj": {State: policy.Busy, Shed: 20, Score: 100}},
+			LinkLoads: map[string]policy.LinkLoad{"unicom": {Load: "high", Shed: 30}},
+		},
 		policy.Name{Name: "shop", Answers: answers, Sites: map[string]policy.Health{"bj": {State: policy.Down}}})
 	snap.Model.Config.DNS = &config.DNS{}
 	snap.DNS.Table = &policy.Table{
@@ -47,6 +50,7 @@ func TestDNSMetrics(t *testing.T) {
 	}
 	for _, want := range []string{
 		`server_up 0`, `table_age_seconds 12`, `name_up{name="ebank.example"} 1`, `name_up{name="shop.example"} 0`,
+		`link_shed_ratio{link="unicom",name="ebank.example"} 0.3`,
 		`site_state{name="ebank.example",site="bj",state="busy"} 1`, `site_shed_ratio{name="ebank.example",site="bj"} 0.2`,
 		`link_up{link="unicom",site="bj"} 0`, `queries_total{transport="udp"} 9`, `answers_total{name="ebank.example",site="bj"} 7`,
 	} {

@@ -39,6 +39,7 @@ func TestQueriesNameMetricsThatExist(t *testing.T) {
 	snap.Services[0].Plan.Placement = &services.Placement{Group: "payments", Site: "bj"}
 	snap.Services[0].Redundancy.Faults = []status.Fault{{Node: "lb-2", CannotServe: true}}
 	snap.Services[0].Plan.Candidates = []services.Candidate{{Node: "lb-1"}}
+	snap.Model.Config.Cluster.StandbyProbes = true
 	snap.Services[0].InDrill = true
 	snap.Alarms = append(snap.Alarms, control.Alarm{Code: control.AlarmNoStandby, Drill: true})
 	snap.PeerAlarms = []control.Alarm{{Code: control.AlarmNeighbourDown, Node: "lb-2"}}
