@@ -76,7 +76,7 @@ func validateConfig(t *testing.T, text string) error {
 
 var (
 	word   = regexp.MustCompile(`(?:[^\s'"]|'[^']*'|"[^"]*")+`)
-	prompt = regexp.MustCompile(`(?m)^[a-z0-9-]*[#$] (.*)$`)
+	prompt = regexp.MustCompile(`(?m)^(?:[a-z0-9-]+#|[a-z0-9-]*\$) (.*)$`)
 	inline = regexp.MustCompile("`rhid ([^`]+)`")
 )
 
