@@ -40,7 +40,7 @@ func TestFailureNamesResolvedAddress(t *testing.T) {
 	closed := closedPort(t)
 	to := checks.Target{Host: "localhost", Port: closed.Port(), Source: netip.MustParseAddr("127.0.0.1"), Limit: probeLimit}
 	for _, typ := range Types() {
-		if typ.Target != checks.TargetPort {
+		if typ.Target != checks.TargetPort || typ.Name == "utilisation" { // A missing agent makes that check blind, not fail.
 			continue
 		}
 		o := optionsOf(typ.Name, map[string]map[string]any{

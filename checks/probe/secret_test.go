@@ -38,7 +38,7 @@ func TestSecretOf(t *testing.T) {
 // Keys with secret names are tagged, so that they are never printed, and have a _file variant. Request
 // data may hold a secret, and is tagged too.
 func TestSecretsAreMarked(t *testing.T) {
-	sent := []string{"send", "send_hex", "headers"}
+	sent := []string{"send", "send_hex", "headers", "body"}
 	for _, typ := range Types() {
 		rt := reflect.TypeOf(typ.New()).Elem()
 		for i := range rt.NumField() {

@@ -54,7 +54,7 @@ func TestNeedsTarget(t *testing.T) {
 	others := map[string]checks.TargetKind{ // types whose target is not a host and port
 		"icmp": checks.TargetHost, "exec": checks.TargetMaybe, "interface": checks.TargetNone, "route": checks.TargetNone,
 		"load": checks.TargetNone, "bfd": checks.TargetNone, "file": checks.TargetNone, "process": checks.TargetNone,
-		"unit": checks.TargetNone, "report": checks.TargetNone,
+		"unit": checks.TargetNone, "report": checks.TargetNone, "utilisation": checks.TargetNone,
 	}
 	for _, typ := range append(Types(), host.Types()...) {
 		want, other := others[typ.Name]
@@ -107,7 +107,7 @@ func TestZeroOptionsHaveNoProblems(t *testing.T) {
 		"file": {"Path": "/x"}, "process": {"Name": "x"}, "unit": {"Unit": "x.service"}, "interface": {"Device": "eth0"},
 		"route": {"Prefix": netip.MustParsePrefix("10.0.0.0/8")}, "bfd": {"Router": "tor-1"},
 		"haproxy": {"Backend": "app"}, "capture": {"Device": "eth0"},
-		"haproxy-rate": {"Backend": "app"},
+		"haproxy-rate": {"Backend": "app"}, "utilisation": {"Device": "eth0", "Capacity": "1Gbit"},
 	}
 	for _, typ := range append(Types(), host.Types()...) {
 		if ps := optionsOf(typ.Name, required[typ.Name]).Problems(); len(ps) > 0 {
