@@ -37,6 +37,7 @@ const deadline = time.Minute
 type settings struct {
 	Name, Program   string
 	BFD             time.Duration // rhid's interval; the router then also reflects routes
+	FromInit        bool          // rhid runs the file of `rhid init` instead of the template
 	KeepConnections bool
 	ServiceProbes   bool          // rhid's service has `ports`, as `rhid init` writes it
 	LossTime        time.Duration // rhid's; 0 for its default
@@ -115,7 +116,11 @@ func (d *deployment) start(t *testing.T) {
 func startProgram(t *testing.T, node *lab.Node, s settings) *lab.Proc {
 	t.Helper()
 	const file = "/etc/bench.conf"
-	node.WriteFile(file, render(t, s.Program, s))
+	if s.FromInit {
+		node.WriteFile(file, initConfiguration(node))
+	} else {
+		node.WriteFile(file, render(t, s.Program, s))
+	}
 	switch s.Program {
 	case rhid:
 		return node.StartRhid(file, "--node", node.Name)
