@@ -75,14 +75,10 @@ func (f *flow) noteAnswer() {
 
 // isOneWay reports whether the flow's datagrams need no answer. That is never known with direct server return,
 // where no answer passes this host.
-//
-// If the service lists ports, no other port is one-way. Its unanswered datagrams would count as served clients,
-// and keep the service on a host that drops all replies, although the listed ports are dead.
 func (f *flow) isOneWay() bool {
 	number := f.server.Port()
 	answerIsDue := slices.Contains(f.vip.answersDue, number) || f.vip.answering[vipPort{f.vip.prefix, number}]
-	isBesideListed := f.port.Number == 0 && len(f.vip.ports) > 1
-	return f.udp && !answerIsDue && !isBesideListed && !f.vip.direct
+	return f.udp && !answerIsDue && !f.vip.direct
 }
 
 // settleOneWay counts a datagram to a one-way port once it has arrived. It first leaves time for an answer or a refusal.

@@ -70,16 +70,3 @@ func TestLookupsAreBoundedAndTheRestDoesNotFail(t *testing.T) {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
 }
-
-func TestOnlyAnswersCountBesideListedPorts(t *testing.T) {
-	for script, want := range map[string]PortReport{
-		"0 > -; 1 delivered; 3000":        {},
-		"0 > -; 1 delivered; 2 < -; 3000": {Completed: 1},
-	} {
-		r := newReplay(Port{Number: 443})
-		r.play(someClient, syslog, script)
-		if diff := cmp.Diff(want, r.total.Ports[Port{}]); diff != "" {
-			t.Errorf("%s (-want +got):\n%s", script, diff)
-		}
-	}
-}
