@@ -4,6 +4,7 @@ package wan
 
 import (
 	"fmt"
+	"net/netip"
 	"slices"
 	"sync/atomic"
 	"testing"
@@ -59,6 +60,11 @@ func TestActiveNodeStepsDownFromBlackHole(t *testing.T) {
 		"replies":          {ports, "a1", "output", "oifname eth1 meta l4proto { tcp, udp } th sport 9100"},
 	}, func(t *testing.T, v variant) {
 		n := startServing(t, &v.design)
+		if v.hook == "output" {
+			// The branch's UDP requests still arrive, and look like a working one-way service. A client of the listed port shows the fault.
+			address := netip.AddrPortFrom(netip.MustParsePrefix(vip4).Addr(), servicePort)
+			defer n.Node("branch").Probe(address.String(), 100*time.Millisecond).Stop()
+		}
 		n.dropPackets([]string{v.node}, v.hook, v.match)
 		n.awaitActive("a2")
 		n.expectLastingAlarm(retryWindow(), control.AlarmSteppedDown)
