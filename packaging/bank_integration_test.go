@@ -30,8 +30,9 @@ func TestIncidentPage(t *testing.T) {
 	r.read(setup)
 	r.typed = 0
 	// The reports have measurements, counts and hashes, whose lengths also move the line breaks.
-	// It also varies which nodes notice the fault first, and what is unknown while the cluster starts.
-	r.varies = regexp.MustCompile(`here\s+from[^(]*|pos +unknown .*(\n    .*)?|\b[0-9a-f]{16,}\b|\d|\s`)
+	// It also varies which nodes notice the fault first, and what is unknown or moves while the cluster starts.
+	r.varies = regexp.MustCompile(`here\s+from[^(]*|pos +unknown .*(\n    .*)?|pos .* fail-back to the preferred node\n|` +
+		`\b[0-9a-f]{16,}\b|\d|\s`)
 	r.readPage("../docs/how-to/incident.md", 12)
 }
 
