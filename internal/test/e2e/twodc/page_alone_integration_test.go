@@ -31,7 +31,8 @@ import (
 func TestPage(t *testing.T) {
 	scenarios := []scenario{{"States4", func(d *dc) { testPageStates(d, 4) }}}
 	if os.Getenv("RHID_FULL") != "" {
-		scenarios = append(scenarios, scenario{"States200", func(d *dc) { testPageStates(d, 200) }})
+		scenarios = append(scenarios, scenario{"States200", func(d *dc) { testPageStates(d, 200) }},
+			scenario{"SpareTakeover", testPageAfterTakeover}, scenario{"SpareStepDown", testPageAfterStepDown})
 	}
 	play(t, append(scenarios, scenario{"Spare", testPageWithSpare}, scenario{"Page", testPage})...)
 }

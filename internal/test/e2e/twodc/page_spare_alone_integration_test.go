@@ -10,9 +10,8 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// testPageWithSpare shows an M+N cluster from its spare node b2: first healthy, and then with every host's firewall
-// closed for one service.
-func testPageWithSpare(d *dc) {
+// browseHealthySpare starts an M+N cluster with three services, each on its own node, and opens the page of its spare node b2.
+func (d *dc) browseHealthySpare() (b *browser, leave func()) {
 	config, _, _ := strings.Cut(d.config(settings{}), "  - name: esign")
 	config = strings.NewReplacer(
 		"[a1, a2, b1, b2]", "[a1, b2, a2, b1]", "[a2, a1, b2, b1]", "[a2, b2, a1, b1]",
@@ -25,10 +24,17 @@ func testPageWithSpare(d *dc) {
 	for _, svc := range dcServices()[:3] {
 		d.waitActive(svc.name, svc.order[0])
 	}
-	b, leave := d.browse("b2")
-	defer leave()
+	b, leave = d.browse("b2")
 	b.open("en", 1280, "light")
 	b.until("all is well", `document.title.startsWith('All services are up') && !document.querySelector('#map .trial')`)
+	return b, leave
+}
+
+// testPageWithSpare shows an M+N cluster from its spare node b2: first healthy, and then with every host's firewall
+// closed for one service.
+func testPageWithSpare(d *dc) {
+	b, leave := d.browseHealthySpare()
+	defer leave()
 	for range 3 {
 		conn, err := d.Node("client-a").Dial(netip.MustParseAddrPort(serviceOf("atm").addr()), dcUp)
 		if err != nil {
@@ -42,9 +48,7 @@ func testPageWithSpare(d *dc) {
 
 	d.load("counter", clientInterval, "client-b")
 	for _, h := range dcHosts() {
-		d.Node(h.name).Must("nft", "add table inet closed; add chain inet closed input { type filter hook input priority 0; };"+
-			fmt.Sprintf("add rule inet closed input tcp dport %d ip daddr 10.255.0.30 drop", serviceOf("counter").port))
-		defer d.Node(h.name).Must("nft", "delete table inet closed") //nolint:gocritic // the firewalls stay closed until the end
+		defer d.closeFirewall(h.name, "counter")() //nolint:gocritic // the firewalls stay closed until the end
 	}
 	b.until("the headline names the service", `document.body.matches('.banner.red') && document.title.includes('counter')`)
 	b.until("the alarm has advice", `!!document.querySelector('#alarms .red .advice')`)
@@ -54,6 +58,40 @@ func testPageWithSpare(d *dc) {
 	b.until("one node stands out", `document.querySelectorAll('#map td.clients-failed').length === 1`)
 	b.pictureOnEachScreen("outage")
 	b.judge()
+}
+
+// testPageAfterTakeover shows the spare node after it has replaced a lost node.
+func testPageAfterTakeover(d *dc) {
+	b, leave := d.browseHealthySpare()
+	defer leave()
+	d.kill("a1")
+	b.until("a1 is lost", `!!document.querySelector('#map th.dead') && !!document.querySelector('#alarms')`)
+	b.until("the spare serves atm", spareServesATM)
+	b.pictureOnEachScreen("lost-node")
+	b.judge()
+}
+
+// testPageAfterStepDown shows the spare node after it has replaced a healthy node whose firewall drops the clients.
+func testPageAfterStepDown(d *dc) {
+	b, leave := d.browseHealthySpare()
+	defer leave()
+	d.load("atm", clientInterval, "client-a")
+	defer d.closeFirewall("a1", "atm")()
+	b.until("the spare serves atm", spareServesATM)
+	b.until("a1 cannot take it back", `!!document.querySelector('#map td:is(.out, .stuck)') && !!document.querySelector('#alarms')`)
+	b.until("the outage is over", `!document.body.matches('.red')`)
+	b.pictureOnEachScreen("step-down")
+	b.judge()
+}
+
+const spareServesATM = `!!document.querySelector('#map tr:has([href$=atm]) td:nth-of-type(4).clients-served')`
+
+// closeFirewall makes a host drop the clients of a service.
+func (d *dc) closeFirewall(host, service string) (reopen func()) {
+	svc := serviceOf(service)
+	d.Node(host).Must("nft", "add table inet closed; add chain inet closed input { type filter hook input priority 0; };"+
+		fmt.Sprintf("add rule inet closed input tcp dport %d ip daddr %s drop", svc.port, svc.vip))
+	return func() { d.Node(host).Must("nft", "delete table inet closed") }
 }
 
 // pictureOnEachScreen takes tall screenshots of a desktop and a phone in both languages, and leaves an English desktop.
