@@ -15,6 +15,8 @@ const (
 	// stateLag is how long after a recovery a node may still record that clients fail. It needs the gossip of its
 	// peers, and samples the state once a second.
 	stateLag = 4 * time.Second
+	// stateInterval is how often a node samples the state, and so the precision of a recorded one.
+	stateInterval = time.Second
 	// routeSpreads is how long a new route may take to reach every site.
 	routeSpreads = 5 * time.Second
 )
@@ -74,9 +76,11 @@ func (l *ledger) account(from, to, knownUntil time.Time) (all []Availability) {
 // 0.6.0 recorded no states, so while only those ran, a route without a known failure counts as served.
 func (s *serviceLedger) account(whole periods, c coverage) Availability {
 	routeless := s.routeless(whole[0].To)
+	served := union(s.found.served)
 	// Probes are also lost while a service's first route spreads. No client was served before, so none has failed.
 	precedesFirstRoute := func(loss Period) bool {
-		return len(routeless.overlapping(Period{From: loss.To.Add(-routeSpreads), To: loss.To})) > 0
+		wasServed := served.includes(loss.From.Add(-stateInterval))
+		return !wasServed && len(routeless.overlapping(Period{From: loss.To.Add(-routeSpreads), To: loss.To})) > 0
 	}
 	lasting := union(s.failed, slices.DeleteFunc(s.certainLosses, precedesFirstRoute)).without(routeless)
 	brief := union(slices.DeleteFunc(s.briefLosses, precedesFirstRoute)).without(routeless)
@@ -90,7 +94,6 @@ func (s *serviceLedger) account(whole periods, c coverage) Availability {
 	s.explain(outages)
 
 	doubtful := union(routeless, s.unverifiedLosses).within(c.stateless)
-	served := union(s.found.served)
 	// The time by which a state has lagged behind a recovery is available, if the next state confirms that recovery.
 	confirmed := slices.DeleteFunc(append(outdated, outdatedDoubts...), func(p Period) bool { return !served.includes(p.To) })
 	served = union(served, confirmed, c.stateless.without(doubtful))

@@ -74,6 +74,9 @@ func TestAvailabilityNeedsEvidence(t *testing.T) {
 			append(served, posRecord(2, "b", "route", "announced"), failsAtB), []string{"outage 30-100 at b: clients were not served by b (why)"},
 		},
 		"the first route spreads": {slices.Concat(served, probesLost(0, 3, "b")), nil},
+		"a fault soon after the first route": {
+			slices.Concat(served, probesLost(2, 4, "b")), []string{"outage 2-4 at a: clients were not served by a (no answer)"},
+		},
 		"the successor fails too": {
 			slices.Concat(served, probesLost(27, 31, "b"), []Record{nodeRecord(29, "a", "service", "pos", "attempt failed"), failsAtB}),
 			[]string{"outage 27-100 at a: the service did not answer on a; it also failed on b"},
