@@ -45,8 +45,8 @@ func newAuditVerifyCmd() *cobra.Command {
 				for _, text := range c.Problems {
 					p.say("%s", text)
 				}
-				p.say("%d records in %d files, from %s to %s. The last is %d, with the hash %s",
-					c.Records, c.Files, timestamp(c.From), timestamp(c.To), c.Last, c.Hash)
+				p.say("%s in %s, from %s to %s. The last is %d, with the hash %s",
+					count(c.Records, "record"), count(c.Files, "file"), timestamp(c.From), timestamp(c.To), c.Last, c.Hash)
 			})
 			if err == nil && len(c.Problems) > 0 {
 				err = errors.New("the journal failed verification")
