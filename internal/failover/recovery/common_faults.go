@@ -103,6 +103,7 @@ func (t *transition) losesSameProbes(p Peer) bool {
 // node has stepped down without serving more ports. It has also followed if this node's service probes were lost there for
 // LossNoticed (0.5 s), unless that node's clients have shown them to be filtered. If only new connections failed here, and some
 // fail there too while the clients are served, they were those of strangers, and there was no fault at all.
+// A node whose own listener is still missing has a fault whatever happens at the other.
 //
 // The node that has the service becomes fit first. The others wait until the service has worked for loss_time, plus
 // HoldDownStagger (0.3 s) for each place in the takeover order, so that they do not all announce.
@@ -110,8 +111,11 @@ func (t *transition) losesSameProbes(p Peer) bool {
 // Without this rule, a port that the routers close for a minute would leave every node but one stepped down.
 //
 // Scripts: port-closed-everywhere, filter-ends-no-step-down, different-faults-count-apart, common-fault-ends-in-order,
-// strangers-at-new-filter.
+// strangers-at-new-filter, closed-port-outlasts-common-fault.
 func (t *transition) hasEndedAtFollower() bool {
+	if t.AwaitsListener() && t.StepDown.Arrived && t.in.PortClosed {
+		return false
+	}
 	f := &t.follower
 	probesReturned := f.losesProbes && !t.seen.lossWasRefuted && t.probesPass()
 	wereStrangers := t.Attempt.OnlyNewConnections && t.seen.lossWasRefuted && f.dropsStrangers

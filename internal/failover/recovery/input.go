@@ -43,6 +43,8 @@ type Input struct {
 	NoListener bool
 	// Listens means that no port is seen to lack a listening socket on this node.
 	Listens bool
+	// PortClosed means that a port lacks a socket, and that no DNAT, transparent proxy or IPVS may take its packets instead.
+	PortClosed bool
 	// ListenerReturnedAt is when Listens last became true after a socket had been missing.
 	ListenerReturnedAt time.Time
 	// Retry means that an operator has just asked for this node to be tried again.
