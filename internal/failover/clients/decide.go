@@ -49,6 +49,9 @@ type Loss struct {
 	Confirmed bool
 	// Filter is what a filter against probes is known to drop at this VIP, from before the loss.
 	Filter Filter
+	// PassedHere means that some of the lost probes had passed at this node. The loss is then a new event: it is not
+	// the known filter, and it has not come with the service from another node.
+	PassedHere bool
 }
 
 // Filter is what a filter against probes drops. The zero value drops nothing.

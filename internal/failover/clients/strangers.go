@@ -57,8 +57,6 @@ func (w *Watch) mayBeNewFilter(evidence []cluster.ClientEvidence, now time.Time)
 
 // trackLosses records since when each port has been lost.
 func (w *Watch) trackLosses(in *Situation, now time.Time) {
-	// A node that a search returns to may still have its old connections, and the fault that they hid.
-	trustsFilter := !in.Searching || !in.Returned
 	for address, v := range w.vips {
 		var loss Loss
 		var lostPorts []clientwatch.Port
@@ -66,12 +64,18 @@ func (w *Watch) trackLosses(in *Situation, now time.Time) {
 			loss = in.Losses[i]
 			lostPorts = w.portsOf(loss)
 		}
+		// A node that a search returns to may still have its old connections, and the fault that they hid.
+		mayBeOldLoss := !loss.PassedHere && (!in.Searching || !in.Returned)
+		if v.wasCutOff && loss.Ports != nil {
+			v.restartHiddenLosses(now, w.lossTime)
+		}
 		switch {
 		case lostPorts == nil || loss.Ports != nil:
 			v.wholeLossSince = time.Time{}
+			v.wasCutOff = false
 		case v.wholeLossSince.IsZero():
 			v.wholeLossSince = now
-			v.wholeLossIsKnown = trustsFilter && loss.Filter.WholeVIP
+			v.wholeLossIsKnown = mayBeOldLoss && loss.Filter.WholeVIP
 		}
 		for key, p := range v.ports {
 			switch {
@@ -79,13 +83,23 @@ func (w *Watch) trackLosses(in *Situation, now time.Time) {
 				p.loss = portLoss{}
 			case p.loss.since.IsZero():
 				p.beginLoss(portLoss{
-					since: now, knownFilter: trustsFilter && loss.Filter.concerns(key), searching: in.Searching,
-					followedService: in.Searching && !in.Returned && !in.Settled, sharesFlows: in.SharesFlows || in.BesideBackup,
+					since: now, knownFilter: mayBeOldLoss && loss.Filter.concerns(key), searching: in.Searching,
+					followedService: mayBeOldLoss && in.Searching && !in.Settled, sharesFlows: in.SharesFlows || in.BesideBackup,
 				})
 			}
 			if in.TerminalsMoved && loss.Ports != nil && !p.loss.since.IsZero() {
 				p.loss.terminalsMoved = true
 			}
+		}
+	}
+}
+
+// restartHiddenLosses applies when the route is back and some ports stay lost. No attempt could fail here while no packet arrived,
+// so a loss that is no older than that of the route begins again, once the peers have had time to test its port.
+func (v *vip) restartHiddenLosses(now time.Time, lossTime time.Duration) {
+	for _, p := range v.ports {
+		if !p.loss.since.IsZero() && v.wholeLossSince.Sub(p.loss.since) <= lossTime {
+			p.loss.since = now.Add(timing.RecoveryNoticed)
 		}
 	}
 }
@@ -122,11 +136,13 @@ func (v *vip) recordBusyPorts(now time.Time) {
 // stops: this host ignores its old connections, failures take the place of a steady stream of successes, or the listener
 // is gone. They also count if the path probes are lost as well, and no client has worked since.
 // A node that takes over from a node whose terminals had not failed gives them quietPause (40 s) to reconnect.
+// A loss of probes that have passed at this node is a new one, which nothing from before contradicts.
 //
 // Without this rule, a scanner or one branch's fault would move a service behind a filter, and reset every terminal.
 //
 // Scripts: strangers-behind-filter, way-back-lost, stream-stops-behind-filter, strangers-after-failover, new-loss-behind-filter,
-// terminals-are-awaited-once, few-clients-beside-backup.
+// terminals-are-awaited-once, few-clients-beside-backup, filter-of-one-node-hides-no-fault, fault-just-after-failover,
+// stall-hides-failing-connections.
 func (w *Watch) discountStrangers(v *vip, key clientwatch.Port, now time.Time) bool {
 	p := v.ports[key]
 	if p.loss.since.IsZero() {

@@ -20,6 +20,7 @@ func (w *Watch) renewVerdicts(v *vip, now time.Time) (changed bool) {
 	fellSilent := !v.seen.blind && v.seen.terminals.haveFallenSilent(now)
 	changed = cutOff != v.cutOff || fellSilent != v.fellSilent
 	v.cutOff = cutOff
+	v.wasCutOff = v.wasCutOff || (cutOff && !v.wholeLossSince.IsZero())
 	v.fellSilent = fellSilent
 	for key, p := range v.ports {
 		previous := p.verdict

@@ -27,6 +27,7 @@ type vip struct {
 
 	wholeLossSince   time.Time // Since then the path probes are lost too. It is zero while they are answered.
 	wholeLossIsKnown bool      // That loss was known to be a filter when it began.
+	wasCutOff        bool      // No packets arrived for a part of that loss.
 
 	cutOff     bool // No packets arrive for the VIP any more.
 	fellSilent bool // Some of its busy connections have stopped sending.

@@ -85,11 +85,12 @@ func (s *Service) onlyNewConnectionsFailed() (failed bool) {
 func (s *Service) lossOf(vip netip.Prefix) (loss clients.Loss, lost bool) {
 	loss.VIP = vip
 	allPorts := false
-	for _, report := range s.allReports(vip) {
+	for node, report := range s.allReports(vip) {
 		if !report.Suspect {
 			continue
 		}
 		lost = true
+		loss.PassedHere = loss.PassedHere || slices.Contains(s.lossVerdicts[vip].admitted, node)
 		loss.Confirmed = loss.Confirmed || report.Confirmed || report.Unreachable || report.Filtered
 		loss.Ports = append(loss.Ports, report.LostPorts...)
 		allPorts = allPorts || len(report.LostPorts) == 0

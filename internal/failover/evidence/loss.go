@@ -32,6 +32,8 @@ type lossVerdict struct {
 
 	// This is what some node has put down to a filter since the probes last passed. It outlasts a move.
 	knownFilter clients.Filter
+	// These peers' service probes have passed at this node since it began to announce, and were not put down to a filter afterwards.
+	admitted []string
 
 	// Each timer is the start of a condition that must last before a flag changes. It is zero while the condition is false.
 	unexplainedSince      time.Time // The loss is credible, and no served client explains it.

@@ -153,6 +153,7 @@ func (s *Service) Update(own *Own) Summary {
 	for _, vip := range s.view.VIPs() {
 		s.lossVerdicts[vip].filtered = j.isFiltered(vip) // 5
 		s.rememberFilter(vip)
+		j.rememberAdmitted(vip)
 	}
 
 	summary := Summary{ColdStarting: s.coldStarting(), Propagation: s.propagationTime()}
