@@ -42,7 +42,7 @@ func (s *service) withdrawsFailedBackup(election handover.Election) bool {
 
 // backupWithAllClients decides whether the active node steps down for a backup that has all its clients.
 //
-// It does so only with `failback: never`, when the probes of every node arrive at that backup although the newest
+// It does so only with `failback.mode: never`, when the probes of every node arrive at that backup although the newest
 // route has had LSAInterval (7 s) to spread. The result is the name of the backup, or "".
 //
 // Without this rule, all clients would move again when the route of the active node returns.

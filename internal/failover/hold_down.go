@@ -53,7 +53,7 @@ func (s *service) awaitsEarlierFailback(asked bool) bool {
 	return false
 }
 
-// returnBehindSuccessor gives a new term to a node that recovers while it is still handing the service over. With `failback: never`
+// returnBehindSuccessor gives a new term to a node that recovers while it is still handing the service over. With `failback.mode: never`
 // there is no hold-down, and only the term says which of two announcers stays. The victim of a drill keeps its term, and returns.
 func (s *service) returnBehindSuccessor(fitness services.Fitness) {
 	recovers := fitness > s.state.Fitness && fitness >= services.Trial && !s.state.Displaced

@@ -63,7 +63,7 @@ func (s *service) pausedInTerm() uint64 {
 func (s *service) updateTerm(wasAnnouncing bool, views map[string]services.View) {
 	t := &s.term
 	announcing := s.act.Announcing()
-	// With `failback: never` only the term says who stays, so the victim of a drill keeps its term when it returns.
+	// With `failback.mode: never` only the term says who stays, so the victim of a drill keeps its term when it returns.
 	keepsTermInDrill := s.state.Displaced && s.view.Model.Rules.Failback == services.FailbackNever
 	if keepsTermInDrill {
 		t.initial = false
