@@ -36,6 +36,7 @@ type clientStability struct {
 type hostHistory struct {
 	unfitAt    time.Time   // when it last could not serve, or was known to fail its clients
 	noticedAt  time.Time   // when it last had a fault that its node notices even as a standby
+	closedAt   time.Time   // when it last lacked a listener that clients had missed, whose return its node notices
 	failedAt   time.Time   // when clients were last sent to it in vain
 	failsSince time.Time   // since when clients have been sent to it in vain
 	faulty     bool        // clients have failed there for long enough to be noticed, and the fault remains
@@ -213,7 +214,10 @@ func (c *client) failsBackBlindly() bool {
 	return conf.failback.Mode == services.FailbackAuto && slices.ContainsFunc(c.successors(), func(h *Host) bool {
 		history := &c.vip.history[h.index]
 		preferred := slices.Index(conf.order, h.Name) < slices.Index(conf.order, c.stability.home.Name)
-		return preferred && history.noticedAt.After(history.failedAt) && w.Now().Sub(history.noticedAt) >= conf.failback.Delay-time.Second
+		isDue := func(repairedAt time.Time) bool {
+			return repairedAt.After(history.failedAt) && w.Now().Sub(repairedAt) >= conf.failback.Delay-time.Second
+		}
+		return preferred && (isDue(history.noticedAt) || isDue(history.closedAt))
 	})
 }
 
@@ -232,6 +236,9 @@ func (v *VIP) trackHosts() {
 		}
 		if !fit || h.interrupted() {
 			history.noticedAt = w.Now()
+		}
+		if history.faulty && h.BlackHoles.has(NoListener|NoSecondListener) {
+			history.closedAt = w.Now()
 		}
 		if !history.failsSince.IsZero() {
 			history.failedAt = w.Now()
