@@ -292,7 +292,9 @@ NX-OS, EOS, Junos, Huawei and H3C) have never been loaded on a device.`,
 	f.StringVar(&o.Via, "via", config.ViaBGP, "bgp or kernel")
 	f.StringVar(&o.Side, "side", routerconf.SideBoth, "host, router or both")
 	f.StringVar(&o.Node, "node", "", "only what concerns this node")
-	f.StringSliceVar(&o.Routers, "router", nil, "only these BGP neighbours, by name or address, as one router; by default each name is one")
+	f.StringSliceVar(&o.Routers, "router", nil,
+		"treat these BGP neighbours (names or addresses) as one router, and print only its text; "+
+			"by default each neighbour name gets its own text")
 	f.StringVar(&o.HostInterface, "interface", "eth0", "with --via kernel: the host's link to the router")
 	f.StringVar(&o.RouterInterface, "router-interface", "eth0", "the router's link to the hosts: for ICMP redirects, OSPF and link-local BGP")
 	f.StringVar(&o.Area, "area", "0", "with --via kernel: the OSPF area of that link")

@@ -19,7 +19,9 @@ func newDNSCmd() *cobra.Command {
 		Long: `Run the authoritative DNS server in the foreground.
 
 It reads no configuration file: the daemon sends it the listen addresses and the
-answers. While the daemon is down, it answers from the last table.`,
+answers. While the daemon is down, it gives the last answers for dns.stale_after
+(10s by default). After that it answers SERVFAIL, so that resolvers ask another
+name server. If no other is healthy, it goes on giving the last answers.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			ctx, stop := signal.NotifyContext(cmd.Context(), syscall.SIGINT, syscall.SIGTERM)

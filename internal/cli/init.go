@@ -28,8 +28,10 @@ a file.
 
 For several sites, write a site's name before its nodes, routers and AS numbers.
 For several services, write a service's name before its VIPs, ports and main
-node. A name applies until the same flag's next name. A router, AS number or port
-that follows no name is for every site or service without one of its own.
+node. Within one flag, a site's or service's name also applies to the values
+after it, until you write another name: --port atm=8001,8011,pos=8002 gives atm
+two ports. A router, AS number or port with no name before it is the default:
+--port 8080,pos=8002 gives port 8080 to every service except pos.
 
 A service's takeover order is its main node, the spares of that site, the site's
 other nodes, and then the other sites. A spare is no service's main node.

@@ -176,9 +176,11 @@ func newDrainCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "drain node:NAME | site:NAME | service:NAME[@NODE] | group:NAME[@NODE]",
 		Short: "Hand services over to other nodes; without keep_connections, established connections are reset",
-		Long: `Hand services over to other nodes. A drained node is a last resort: it serves
-only if no other node can. Draining a service or group without naming a node withdraws it
-from all nodes. With --wait the command ends with status 0 once it is safe to stop
+		Long: `Hand services over to other nodes. A drained node still serves if clients can
+reach no other healthy node, or if a later rhid switch names it. Draining a
+service or group without naming a node withdraws it from all nodes.
+
+With --wait the command ends with status 0 once it is safe to stop
 what was drained, and with 1 when it is not after that time.
 
 New connections keep working where another node can serve. Established
@@ -239,7 +241,11 @@ func newFreezeCmd() *cobra.Command {
 	return new(overrideFlags).command(&cobra.Command{
 		Use:   "freeze",
 		Short: "Suspend preemption and fail-back; failover still happens",
-		Args:  cobra.NoArgs,
+		Long: `Keep each service on its active node while that node can serve. This suspends
+the moves that no fault forces, such as fail-backs and the steps of a shift.
+A failed node is still replaced. A later rhid drain, switch or failback also
+moves services, because the later operator override wins.`,
+		Args: cobra.NoArgs,
 	}, true, nil, func([]string) (control.Intent, error) {
 		return control.Intent{Kind: "freeze", Subject: "cluster"}, nil
 	})
