@@ -140,7 +140,7 @@ func (r *reader) enter(host, line, shown string) string {
 }
 
 var (
-	times  = regexp.MustCompile(`\b(\d+(\.\d+)?(ms|s|m|h|d))+\b|\d{4}-\d\d-\d\d|\d\d:\d\d:\d\d( [+-]\d{4})?|\b[0-9a-f]{12}\b`)
+	times  = regexp.MustCompile(`\b(\d+(\.\d+)?(µs|ms|s|m|h|d))+\b|\d{4}-\d\d-\d\d|\d\d:\d\d:\d\d( [+-]\d{4})?|\b[0-9a-f]{12}\b`)
 	spaces = regexp.MustCompile(`[ -]{2,}|\s+\n`)
 )
 

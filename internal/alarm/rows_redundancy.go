@@ -569,13 +569,13 @@ func redundancyRows() []Row {
 			Grade:   GradeWarning, Command: explainService,
 			English: Text{
 				Title: "A service needs attention",
-				Meaning: "A service is announced but needs attention, for example because a certificate expires soon or `all_down: keep` is " +
-					"in effect.",
+				Meaning: "The service's health checks pass on this node, but with a warning, for example because an answer is slow " +
+					"or a certificate expires soon.",
 				Advice: "Run `rhid checks` for the service, and repair what its health checks report.",
 			},
 			Chinese: Text{
 				Title:   "降级",
-				Meaning: "服务已发布但需要关注，例如证书即将过期，或 `all_down: keep` 正在生效。",
+				Meaning: "服务的健康检查在本节点通过，但带有警告，例如应答缓慢或证书即将过期。",
 				Advice:  "执行 `rhid checks SERVICE`。",
 			},
 		},
