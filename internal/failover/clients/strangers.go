@@ -69,14 +69,7 @@ func (w *Watch) trackLosses(in *Situation, now time.Time) {
 		if v.wasCutOff && loss.Ports != nil {
 			v.restartHiddenLosses(now, w.lossTime)
 		}
-		switch {
-		case lostPorts == nil || loss.Ports != nil:
-			v.wholeLossSince = time.Time{}
-			v.wasCutOff = false
-		case v.wholeLossSince.IsZero():
-			v.wholeLossSince = now
-			v.wholeLossIsKnown = mayBeOldLoss && loss.Filter.WholeVIP
-		}
+		v.trackWholeLoss(lostPorts != nil && loss.Ports == nil, mayBeOldLoss && loss.Filter.WholeVIP, now)
 		for key, p := range v.ports {
 			switch {
 			case !slices.Contains(lostPorts, key):
@@ -91,6 +84,18 @@ func (w *Watch) trackLosses(in *Situation, now time.Time) {
 				p.loss.terminalsMoved = true
 			}
 		}
+	}
+}
+
+// trackWholeLoss records since when the path probes have been lost too, and whether a known filter explained that.
+func (v *vip) trackWholeLoss(lost, knownFilter bool, now time.Time) {
+	switch {
+	case !lost:
+		v.wholeLossSince = time.Time{}
+		v.wasCutOff = false
+	case v.wholeLossSince.IsZero():
+		v.wholeLossSince = now
+		v.wholeLossIsKnown = knownFilter
 	}
 }
 
