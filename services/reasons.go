@@ -68,7 +68,8 @@ var remedies = map[Code]string{
 	CodeNotInOrder:  "it is added to the service's order",
 	CodeRefused:     "every peer lists the node and trusts its key",
 	CodeCutOff:      "its path probes reach the active node",
-	CodeSteppedDown: "you run rhid failback, standby probes pass its firewall again, or its listener, health check, router session or link recovers",
+	CodeSteppedDown: "you run rhid failback, standby probes pass its firewall again, " +
+		"or its listener, health check, router session or link recovers",
 	CodeNoListener:  "a program listens on the port",
 	CodeNoRouter:    "a router session is re-established",
 	CodeNotExported: "its route is advertised, or the next retry is due",
