@@ -75,15 +75,15 @@ func (w *waiter) followStepDowns() (pending []string) {
 		}
 	}
 	w.undone = nil
+	steppedDownBefore := stepDowns(w.before)
 	subject := newScope(&w.status, w.subject)
 	for id, a := range current {
 		i := slices.IndexFunc(w.affected, func(s control.Service) bool { return s.Name == a.Service })
 		if i < 0 || !subject.hasNode(a.AffectedNode) {
 			continue
 		}
-		before := w.earlier(a.Service)
 		isNew := w.oldStepDowns[id] == nil
-		wasActive := before != nil && announces(before, a.AffectedNode)
+		wasActive := steppedDownBefore[id] == nil && w.wasKeeping(a.Service, a.AffectedNode)
 		switch {
 		case isNew && !wasActive && w.target == "": // a switch has targetRefusal, which accepts any node of a site
 			w.undone = append(w.undone, fmt.Sprintf("%s: the move to %s has failed: %s", a.Service, a.AffectedNode, a.Detail))
@@ -94,6 +94,13 @@ func (w *waiter) followStepDowns() (pending []string) {
 	slices.Sort(w.undone)
 	slices.Sort(pending)
 	return pending
+}
+
+// wasKeeping reports whether a node announced a service before the command, and was not handing it over.
+func (w *waiter) wasKeeping(service, node string) bool {
+	before := w.earlier(service)
+	handsOver := func(h control.Handover) bool { return h.Node == node }
+	return before != nil && announces(before, node) && !slices.ContainsFunc(before.Handovers, handsOver)
 }
 
 // unableToFailBack names the failed node that a service would return to, if a fail-back names the service and has not

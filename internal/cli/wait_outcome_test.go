@@ -75,6 +75,8 @@ func TestWaitFailsUnlessTheCommandHasItsEffect(t *testing.T) {
 	drain := waiter{subject: "node:a", drain: true}
 	stillBroken := webAt("b", served)
 	stillBroken.Services[0].Roles = map[string]control.Role{"a": control.RoleFailed}
+	handingOver := webAt("a", served)
+	handingOver.Services[0].Handovers = []control.Handover{{Node: "a"}}
 	type script = []control.Status // the first is from before the command
 	for name, tt := range map[string]struct {
 		w      waiter
@@ -86,6 +88,12 @@ func TestWaitFailsUnlessTheCommandHasItsEffect(t *testing.T) {
 		"fail-back works": {failback, script{webAt("b", served, "a"), webAt("b", served, "a"), webAt("a", served)}, time.Minute, verified, ""},
 		"fail-back is undone": {
 			failback, script{webAt("b", served, "a"), webAt("b", served), webAt("b", served, "a")}, time.Minute, "", undone,
+		},
+		"fail-back before the failed node has withdrawn": {
+			failback, script{webAt("a", served, "a"), webAt("a", failing), webAt("b", served, "a")}, time.Minute, "", undone,
+		},
+		"undrain during the handover is undone": {
+			waiter{subject: "node:a"}, script{handingOver, webAt("b", served, "a")}, time.Minute, "", undone,
 		},
 		"fail-back is not heard":   {failback, script{webAt("b", served, "a"), webAt("b", served, "a")}, 0, "", "web: last resort\n"},
 		"fail-back of what it can": {failback, script{stillBroken, stillBroken}, 0, verified, ""},
