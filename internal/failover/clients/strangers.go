@@ -64,7 +64,8 @@ func (w *Watch) trackLosses(in *Situation, now time.Time) {
 			loss = in.Losses[i]
 			lostPorts = w.portsOf(loss)
 		}
-		// A node that a search returns to may still have its old connections, and the fault that they hid.
+		// An earlier filter or fault cannot explain the loss of probes that have passed here. Nor does it count at a node
+		// that a search returns to, which may still have its old connections, and the fault that they hid.
 		mayBeOldLoss := !loss.PassedHere && (!in.Searching || !in.Returned)
 		if v.wasCutOff && loss.Ports != nil {
 			v.restartHiddenLosses(now, w.lossTime)
