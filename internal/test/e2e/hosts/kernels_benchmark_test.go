@@ -36,12 +36,12 @@ func TestKernelLargeIPVS(t *testing.T) {
 		ipvsadm -A -t 10.255.0.10:9200 -s rr; ipvsadm -a -t 10.255.0.10:9200 -r 192.0.2.100 -g; ipvsadm --set 7200 0 0`)
 	p.lb1.Sysctl("net.ipv4.vs.sloppy_tcp", "1") // One ACK makes an established connection.
 	p.start()
-	empty := p.measureCost("safe to stop")
+	empty := p.measureCost("10.255.0.10", "safe to stop") // The page shows no count of zero.
 
 	p.lb1.Rhid("undrain", "node:lb1")
 	p.waitServed("client", service4, p.lb1)
 	p.fillIPVS()
-	full := p.measureCost(fmt.Sprint(ipvsEntries, " connections remain on lb1"))
+	full := p.measureCost(fmt.Sprint("connections: ", ipvsEntries), fmt.Sprint(ipvsEntries, " connections remain on lb1"))
 
 	const maxRatio = 2
 	for _, figure := range []struct {
@@ -62,16 +62,16 @@ func TestKernelLargeIPVS(t *testing.T) {
 	t.Logf("figure: listing the first twentieth of those entries, against one page: %.0f", time.Since(began).Seconds()/full.page.Seconds())
 }
 
-// measureCost keeps the page of lb1 open for a while, and then drains that node, which must report a text.
-func (p *pair) measureCost(drainReports string) (c cost) {
+// measureCost keeps the page of lb1 open for a while, and then drains that node. Each must show a text.
+func (p *pair) measureCost(pageShows, drainReports string) (c cost) {
 	p.t.Helper()
 	const pages, refresh = 10, 2 * time.Second
-	p.fetchPage() // The first page loads the templates.
+	p.fetchPage(pageShows) // The first page loads the templates.
 	ticks := p.daemonTicks()
 	for range pages {
 		time.Sleep(refresh)
 		began := time.Now()
-		p.fetchPage()
+		p.fetchPage(pageShows)
 		c.page += time.Since(began) / pages
 	}
 	c.ticks = p.daemonTicks() - ticks
@@ -86,7 +86,7 @@ func (p *pair) measureCost(drainReports string) (c cost) {
 	return c
 }
 
-func (p *pair) fetchPage() {
+func (p *pair) fetchPage(want string) {
 	p.t.Helper()
 	conn, err := p.lb1.Dial(netip.MustParseAddrPort("127.0.0.1:9152"), patience)
 	if err != nil {
@@ -94,8 +94,8 @@ func (p *pair) fetchPage() {
 	}
 	defer conn.Close()
 	fmt.Fprint(conn, "GET / HTTP/1.0\r\nHost: 127.0.0.1:9152\r\n\r\n")
-	if page, err := io.ReadAll(conn); err != nil || !strings.Contains(string(page), "connections on lb1") {
-		p.t.Fatalf("want a page with the connections, got %v:\n%.500s", err, page)
+	if page, err := io.ReadAll(conn); err != nil || !strings.Contains(string(page), want) {
+		p.t.Fatalf("want a page with %q, got %v:\n%.500s", want, err, page)
 	}
 }
 
