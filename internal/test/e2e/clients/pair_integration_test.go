@@ -158,7 +158,9 @@ func (p *pair) awaitSteadyState() {
 	for _, n := range p.hosts() {
 		var last control.Status
 		if _, ok := lab.Poll(patience, func() bool { last = p.status(n); return p.steady(last) }); !ok {
-			p.t.Fatalf("%s: want a verified service, stable sessions and no alarm, got %+v", n.Name, last)
+			web := last.Services[0]
+			p.t.Fatalf("%s: want a verified service on %s, stable sessions and no alarm, got roles %v, verification %q, alarms %+v, sessions %+v",
+				n.Name, p.initialNodes(), web.Roles, web.Verified, last.Alarms, last.Neighbours)
 		}
 	}
 	p.WaitFor("the route", patience, func() bool { return nextHops(p.router.Kernel(vip+"/32")) == p.initialNodes() })
