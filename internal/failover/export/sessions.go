@@ -9,6 +9,7 @@ import (
 	"rhid/internal/config"
 	"rhid/internal/config/model"
 	"rhid/internal/failover/observed"
+	"rhid/internal/failover/timing"
 	"rhid/internal/failover/view"
 	"rhid/services"
 )
@@ -16,13 +17,19 @@ import (
 // This file finds whether this node has enough routers to export a service's routes to.
 
 // CountSessions records whether the service has min_neighbours BGP sessions, or all that are configured for it. routers
-// are this node's configured routers. The result is true the first time that there are enough sessions.
+// are this node's configured routers. The result is true when a service that has had no router gets enough sessions.
 func (s *Service) CountSessions(routers []config.Router, sessions map[string]observed.Session) (first bool) {
 	s.sessionShortage = cmp.Or(sessionShortage(s.view, routers, sessions, true), sessionShortage(s.view, routers, sessions, false))
 	enough := s.sessionShortage == ""
 	isUp := func(r *model.Router) bool { return sessions[r.Place].Established }
 	s.anySession = enough || slices.ContainsFunc(s.view.Node.Model.Routers, isUp)
-	s.table.hadSession = s.table.hadSession || (enough && s.view.Via(model.ViaBGP))
+	if enough && s.view.Via(model.ViaBGP) {
+		s.table.hadSession = true
+		s.table.firstSessionAt = cmp.Or(s.table.firstSessionAt, s.view.Node.Now)
+	}
+	if s.hasSessions && !enough {
+		s.forgetFailedSetup()
+	}
 	if enough != s.hasSessions {
 		s.hasSessions = enough
 		s.retryMoves = false
@@ -31,6 +38,17 @@ func (s *Service) CountSessions(routers []config.Router, sessions map[string]obs
 	first = enough && !s.hadRouter
 	s.hadRouter = s.hadRouter || enough
 	return first
+}
+
+// forgetFailedSetup treats a node that loses its first session within SessionSetup (1 s) as one that has had none yet.
+//
+// FRR recreates a neighbour's BFD session when the first BGP session shows it the interface, and that resets BGP. If this
+// counted as a failure, a standby would start with the service, and the fail-back would later move every client.
+func (s *Service) forgetFailedSetup() {
+	if s.view.Node.Now.Sub(s.table.firstSessionAt) < timing.SessionSetup {
+		s.table.hadSession = false
+		s.hadRouter = false
+	}
 }
 
 // sessionShortage says why a service's IPv4 or IPv6 routes have too few sessions, or returns "".

@@ -77,9 +77,23 @@ func TestStartingNodeMayWaitForItsFirstSession(t *testing.T) {
 func TestLostSessionCountsAtOnce(t *testing.T) {
 	f := newFixture()
 	f.v.Node.Started = f.v.Now
-	expect(t, "first", []bool{f.sessions(ipv4Session()), f.sessions(), f.sessions(ipv4Session()), f.sessions()},
-		[]bool{true, false, false, false})
+	expect(t, "first", f.sessions(ipv4Session()), true)
+	f.advance(timing.SessionSetup)
+	expect(t, "later", []bool{f.sessions(), f.sessions(ipv4Session()), f.sessions()}, []bool{false, false, false})
 	expect(t, "obstacles", f.Obstacles(status.Act{}), Obstacles{NoRouter: noRouter("no BGP session is established"), HadRouter: true})
+}
+
+func TestOnlyTheFirstSessionMayBeResetDuringSetup(t *testing.T) {
+	f := newFixture()
+	f.v.Node.Started = f.v.Now
+	f.sessions(ipv4Session())
+	f.sessions()
+	expect(t, "still connecting", f.Obstacles(status.Act{}), Obstacles{})
+
+	f.advance(timing.SessionSetup)
+	expect(t, "counts as the first", f.sessions(ipv4Session()), true)
+	f.sessions()
+	expect(t, "reset again", f.Obstacles(status.Act{}), Obstacles{NoRouter: noRouter("no BGP session is established"), HadRouter: true})
 }
 
 func TestDaemonFaultAffectsKernelRoutesOfItsFamily(t *testing.T) {

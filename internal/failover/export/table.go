@@ -31,6 +31,7 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
+	"time"
 
 	"rhid/announce"
 	"rhid/internal/config/model"
@@ -50,8 +51,9 @@ type Table struct {
 	overruled map[netip.Prefix]announce.VIPStatus // the statuses that overruleDoubts has corrected
 	changed   map[netip.Prefix]announce.VIPStatus // the statuses that have changed since TakeChanges
 
-	daemonFaults []DaemonFault
-	hadSession   bool // some service has had enough BGP sessions
+	daemonFaults   []DaemonFault
+	hadSession     bool      // some service has had enough BGP sessions, and they were not reset during their setup
+	firstSessionAt time.Time // when some service first had enough BGP sessions
 }
 
 // NewTable returns an empty table.

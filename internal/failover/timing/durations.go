@@ -17,6 +17,8 @@ const (
 	// SPFSettle is how long a kernel route must be absent to count as lost. FRR and BIRD may remove
 	// and reinstall a route between two SPF runs, which the recommended timers keep 50 ms apart.
 	SPFSettle = 150 * time.Millisecond
+	// SessionSetup is how long a router may take to reset a BGP session that it is still setting up.
+	SessionSetup = time.Second
 	// UpdateGrace is how long a route still counts as exported after its attributes changed.
 	UpdateGrace = time.Second
 )

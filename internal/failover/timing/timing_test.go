@@ -31,6 +31,7 @@ func TestInequalities(t *testing.T) {
 		{FollowUp, HoldDownStagger, "two nodes would end their hold-downs without having seen each other's"},
 		{Rejoin, RoundBackoff, "the next round would begin before the nodes agree on the last"},
 		{RoundBackoff, MaxRoundBackoff, "the back-off would not grow"},
+		{SessionSetup, Ready, "a starting node would have no time for a second session"},
 		{OutageAfter, AlarmAfter, "an outage would be reported later than a shortage"},
 		{UpdateGrace, AlarmAfter, "a rank change would raise an alarm"},
 		{ChainJoin, AlarmAfter, "waiting for the chain would raise an alarm"},
