@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # run-tier.sh TIER [FLAGS OF go test]: run tests with the build tag "integration".
 #
-#   smoke, core  the tests that scripts/ci-labs.txt lists for `make test` and for CI
+#   smoke, core  the tests that scripts/ci-labs.txt lists for `make test` and for CI, one lab for each core
 #   together     *integration_test.go, except the following
 #   alone        *_alone_integration_test.go: bounds that other work would break, two tests at a time
 #   compat       *_compat_integration_test.go: this tree beside the latest release
@@ -31,6 +31,7 @@ select_files() {
 labs=${RHID_LABS:-$((2 * $(nproc)))} listed=
 case $tier in
 smoke | core)
+	labs=${RHID_LABS:-$(nproc)} # some of the listed tests need spare CPU time
 	listed=$(awk -v tier="$tier" '$1 == tier' scripts/ci-labs.txt)
 	tests=$(awk '{print $3}' <<<"$listed")
 	pkgs=$(awk '{print $2}' <<<"$listed" | sort -u)

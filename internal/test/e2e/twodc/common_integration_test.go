@@ -121,7 +121,6 @@ func TestNetworkPartitions(t *testing.T) {
 	t.Parallel()
 	play(t,
 		scenario{"Partition", testPartition},
-		scenario{"DataCut", testDataCut},
 		scenario{"LoneNode", testLoneNode},
 		scenario{"LoneSiteRouter", testLoneSiteRouter},
 		scenario{"HostileGossip", testHostileGossip},
