@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"rhid/announce"
+	"rhid/internal/sys/beat"
 )
 
 const (
@@ -45,7 +46,7 @@ type process struct {
 	answer                                  // latest response
 	acks                                    // acknowledgement state of its prefixes
 	asked             time.Time             // start of the last successful query
-	took              time.Duration         // duration of that query
+	cost              beat.Cost             // how long a query takes
 	silent            time.Time             // when it became unresponsive; zero while it responds
 	refused           error                 // why there is no connection
 	expected          map[netip.Prefix]bool // expected presence; false entries are dropped once confirmed
@@ -186,7 +187,7 @@ func (p *process) learn(response answer, asked time.Time) {
 	p.acks.learn(p.answer, response, asked)
 	p.answer = response
 	p.asked = asked
-	p.took = min(time.Since(asked), responseTimeout) // any excess was a stall, not the cost of the query
+	p.cost.Record(min(time.Since(asked), responseTimeout)) // any excess was a stall, not the cost of the query
 	p.silent = time.Time{}
 	p.refused = nil
 	p.mu.Unlock()
@@ -210,7 +211,7 @@ func (p *process) pause() time.Duration {
 	case p.pending():
 		gap = min(pendingPollInterval, p.interval)
 	}
-	return max(gap, minPauseRatio*p.took)
+	return max(gap, minPauseRatio*p.cost.Estimate())
 }
 
 // pending reports whether an expected change is missing from the database or unacknowledged.

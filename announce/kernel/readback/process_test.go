@@ -25,6 +25,7 @@ type daemon struct {
 	has         bool
 	adjacencies string        // its neighbours; "" means one that has acknowledged everything
 	frozen      chan struct{} // responses block until it is closed
+	delay       time.Duration // how long it takes to list its database
 	refuses     error
 	question    int
 }
@@ -60,7 +61,9 @@ func (d *daemon) serve(c net.Conn) {
 		d.mu.Lock()
 		d.question++
 		frozen := d.frozen
+		delay := d.delay
 		d.mu.Unlock()
+		<-time.After(delay)
 		if frozen != nil {
 			<-frozen
 		}
@@ -336,15 +339,39 @@ func TestDaemonNotListening(t *testing.T) {
 // Queries occupy at most a tenth of a slow daemon's time.
 func TestSlowDaemon(t *testing.T) {
 	bubble(t, func(t *testing.T) {
+		const delay = 400 * time.Millisecond
+		d := &daemon{delay: delay}
+		startReadback(t, d)
+		<-time.After(5 * time.Second)
+		if n := d.countQueries(110 * delay); n != 10 {
+			t.Errorf("asked %d times in the time of 110 answers, want 10", n)
+		}
+	})
+}
+
+func TestOneSlowAnswerDoesNotHideAnAcknowledgement(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		const delay = 400 * time.Millisecond
 		d := &daemon{}
 		r, answer := startReadback(t, d)
-		answer()
-		slow := r.Daemons[0].processes[0]
-		slow.mu.Lock()
-		slow.took = 400 * time.Millisecond
-		slow.mu.Unlock()
-		if p := slow.pause(); p != 4*time.Second {
-			t.Errorf("pause after an answer that took 400 ms: %v", p)
+		<-time.After(3500 * time.Millisecond) // between two polls at rest
+		d.set(func() {
+			d.has = true
+			d.adjacencies = neighbours(1)
+			d.delay = delay
+		})
+		r.Expect(vip, true)
+		<-time.After(delay)
+		if a := answer(); !a.Has || a.Ack != Unacked {
+			t.Fatalf("the slow answer: %+v, want an unacknowledged route", a)
+		}
+		d.set(func() {
+			d.adjacencies = neighbours(0)
+			d.delay = 0
+		})
+		<-time.After(fastPollInterval)
+		if a := answer(); a.Ack != Acked {
+			t.Errorf("one poll later: %+v, want an acknowledged route", a)
 		}
 	})
 }

@@ -154,7 +154,7 @@ func (r *Readback) Expect(p netip.Prefix, there bool) {
 func (r *Readback) PollSoon() {
 	for _, p := range r.processes {
 		p.mu.Lock()
-		rested := time.Since(p.asked) >= max(pendingPollInterval, minPauseRatio*p.took)
+		rested := time.Since(p.asked) >= max(pendingPollInterval, minPauseRatio*p.cost.Estimate())
 		p.mu.Unlock()
 		if rested {
 			announce.Signal(p.wake)

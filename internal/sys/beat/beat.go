@@ -1,5 +1,6 @@
 // Package beat aligns the periodic jobs of a process. At rest, waking up costs more than
 // any job, so jobs whose periods are multiples of each other run in the same wake-up.
+// A job whose period depends on its own duration measures that with [Cost].
 package beat
 
 import (
