@@ -11,6 +11,7 @@ import (
 	"rhid/internal/audit/journal"
 	"rhid/internal/config"
 	"rhid/internal/sys/async"
+	"rhid/internal/sys/beat"
 )
 
 // A state rarely changes without a record or a change of the gossip. The recorder therefore samples often only after
@@ -45,6 +46,7 @@ type stateRecorder struct {
 func (r *stateRecorder) run(ctx context.Context) error {
 	var buffer []report.Service
 	var seenCount uint64
+	var cost beat.Cost
 	busyUntil := time.Now().Add(sampleFor)
 	for pause := sampleEvery; async.Sleep(ctx, pause); {
 		began := time.Now()
@@ -58,7 +60,8 @@ func (r *stateRecorder) run(ctx context.Context) error {
 		}
 		buffer = s.Services
 		settled := r.record(sampleStates(s), s.Model.Config, s.Now)
-		pause = max(sampleEvery, sampleShare*time.Since(began))
+		cost.Record(time.Since(began))
+		pause = max(sampleEvery, sampleShare*cost.Estimate())
 
 		count, grown := r.kept.Growth()
 		if count != seenCount || !settled {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"runtime"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -133,6 +134,32 @@ func TestStateRecorderSleepsAtRest(t *testing.T) {
 		r.kept.Add(control.Event{Kind: "alarm"})
 		if n := samplesIn(10 * time.Second); n < 9 {
 			t.Errorf("%d samples in the 10 s after an event, want one a second", n)
+		}
+	})
+}
+
+func TestStallDoesNotPauseTheRecorder(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // golang/go#78156
+	synctest.Test(t, func(t *testing.T) {
+		const stall = 5 * time.Second
+		r, c := newTestRecorder()
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		var sampledAt []time.Time
+		r.snapshot = func(context.Context, []report.Service) (*report.Snapshot, error) {
+			if len(sampledAt) == 0 {
+				<-time.After(stall)
+			} else {
+				cancel()
+			}
+			sampledAt = append(sampledAt, time.Now())
+			return &report.Snapshot{Model: &model.Model{Config: c}, Now: time.Now()}, nil
+		}
+		if err := r.run(ctx); err != nil {
+			t.Fatal(err)
+		}
+		if pause := sampledAt[1].Sub(sampledAt[0]); pause != sampleEvery {
+			t.Errorf("the sample after a stall of %v came %v later, want %v", stall, pause, sampleEvery)
 		}
 	})
 }
