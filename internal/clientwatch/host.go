@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"rhid/internal/sys/beat"
 	"rhid/internal/sys/sockets"
 )
 
@@ -26,14 +27,16 @@ type host struct {
 
 	listeners     listeners
 	listenersAt   time.Time
-	listenersRest time.Duration
+	listenersCost beat.Cost
 
 	mayRedirect              bool
 	redirectAt, nextRedirect time.Time
 	translations             translations
 }
 
-func restAfter(start time.Time) time.Duration { return min(restRatio*time.Since(start), maxRest) }
+func restAfter(start time.Time) time.Duration { return restFor(time.Since(start)) }
+
+func restFor(cost time.Duration) time.Duration { return min(restRatio*cost, maxRest) }
 
 func isFresh(v *vip) bool { return v.fresh }
 
@@ -204,14 +207,14 @@ func (h *host) findListeners(vips []*vip, now time.Time) {
 		return
 	}
 	age := now.Sub(h.listenersAt)
-	rested := age >= h.listenersRest
+	rested := age >= restFor(h.listenersCost.Estimate())
 	due := age >= socketsInterval-Interval
 	stale := rested && (due || slices.ContainsFunc(vips, hasFailures))
 	if stale || slices.ContainsFunc(vips, isFresh) {
 		start := time.Now()
 		h.listeners = h.list()
 		h.listenersAt = now
-		h.listenersRest = restAfter(start)
+		h.listenersCost.Record(time.Since(start))
 	}
 	for _, v := range vips {
 		if v.listenersAt.Equal(h.listenersAt) {
