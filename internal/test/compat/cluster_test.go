@@ -14,6 +14,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"text/template"
@@ -52,6 +53,16 @@ type node struct {
 	process *exec.Cmd
 }
 
+// nextSubnet gives each cluster of this process another subnet. It begins at a random one, to avoid those of other processes.
+var nextSubnet = func() func() string {
+	var last atomic.Int32
+	last.Store(100<<8 + rand.Int32N(150<<8))
+	return func() string {
+		number := last.Add(1)
+		return fmt.Sprintf("127.%d.%d.", number>>8, number&0xff)
+	}
+}()
+
 // newCluster configures the nodes n1, n2, ... without starting them.
 func newCluster(t *testing.T, size int) *testCluster {
 	t.Helper()
@@ -68,7 +79,7 @@ func newClusterFrom(t *testing.T, configTemplate string, size int) *testCluster 
 	c := &testCluster{t: t, vaultServer: httptest.NewServer(http.NotFoundHandler())}
 	t.Cleanup(c.vaultServer.Close)
 
-	subnet := fmt.Sprintf("127.%d.%d.", 100+rand.IntN(150), rand.IntN(256))
+	subnet := nextSubnet()
 	c.subnet = subnet
 	c.router = netip.MustParseAddr(subnet + "100")
 	settings := router.Settings{ASN: 65000, Address: c.router, Port: bgpPort}
@@ -105,6 +116,42 @@ func (c *testCluster) runInParallel() {
 	if !recording() {
 		c.t.Parallel()
 	}
+}
+
+// reportTo makes the cluster and its nodes use a subtest of the test that has created them.
+func (c *testCluster) reportTo(t *testing.T) {
+	c.t = t
+	for _, n := range c.nodes {
+		n.t = t
+	}
+}
+
+// forEachCluster is forEachRelease with a new cluster for each release, in parallel with all other tests. It creates
+// the clusters beforehand, because the start of a BGP router writes global variables that running routers read.
+func forEachCluster[C interface{ reportTo(*testing.T) }](
+	t *testing.T, fixture string, create func(*testing.T) C, test func(t *testing.T, c C, path string),
+) {
+	t.Helper()
+	if recording() {
+		forEachRelease(t, fixture, func(t *testing.T, path string) { test(t, create(t), path) })
+		return
+	}
+	clusters := map[string]C{}
+	for _, path := range fixturePaths(t, fixture) {
+		clusters[path] = create(t)
+	}
+	t.Parallel()
+	forEachRelease(t, fixture, func(t *testing.T, path string) {
+		t.Parallel()
+		c := clusters[path]
+		c.reportTo(t)
+		test(t, c, path)
+	})
+}
+
+// clusterOf returns newCluster for one size.
+func clusterOf(size int) func(*testing.T) *testCluster {
+	return func(t *testing.T) *testCluster { return newCluster(t, size) }
 }
 
 // start starts all nodes and waits until n1 announces the first service.

@@ -2,6 +2,7 @@ package compat
 
 import (
 	"encoding/json"
+	"maps"
 	"regexp"
 	"strings"
 	"testing"
@@ -19,6 +20,27 @@ func TestRunningDaemon(t *testing.T) {
 	n.verifyInterfaces("")
 }
 
+// TestConfirmedRemovals removes a service from a configuration with confirm_removals, first without a confirmation.
+func TestConfirmedRemovals(t *testing.T) {
+	c := newCluster(t, 1)
+	c.runInParallel()
+	n := c.nodes[0]
+	config := readFile(t, n.Dir+"/rhid.yaml") + "confirm_removals: true\n"
+	writeFile(t, n.Dir+"/rhid.yaml", config)
+	c.start()
+	writeFile(t, n.Dir+"/rhid.yaml", regexp.MustCompile(`  - \{name: vault.*\n`).ReplaceAllString(config, ""))
+
+	f := n.observeCommands("reload $SOCKET", "reload --force $SOCKET")
+	var refusal struct{ Code string }
+	status, body := n.request("control POST /v1/reload")
+	check(t, json.Unmarshal([]byte(body), &refusal))
+	f.addf("POST /v1/reload: answers %d with code %s", status, refusal.Code)
+	f.addf("without a confirmation: %d services", len(n.status().Services))
+	maps.Copy(f, n.observeCommands("reload --yes $SOCKET"))
+	waitFor(t, "the service to be removed", func() bool { return len(n.status().Services) == 3 })
+	forEachRelease(t, "removals.txt", f.verify)
+}
+
 // verifyInterfaces checks the metrics, and the routes and commands that are listed in
 // testdata/PREFIX*.in. The fixtures have the same prefix.
 func (n *node) verifyInterfaces(prefix string) {
@@ -30,7 +52,17 @@ func (n *node) verifyInterfaces(prefix string) {
 		{"routes.txt", func() facts { return n.observeRoutes(readLines(n.t, "testdata/"+prefix+"routes.in")...) }},
 		{"commands.txt", func() facts { return n.observeCommands(readLines(n.t, "testdata/"+prefix+"commands.in")...) }},
 	} {
-		forEachRelease(n.t, prefix+part.fixture, func(t *testing.T, path string) { verifyEventually(t, path, part.observe) })
+		// An observation can run dozens of commands, so the last one is reused if it satisfies the next release too.
+		var last facts
+		forEachRelease(n.t, prefix+part.fixture, func(t *testing.T, path string) {
+			if last != nil && len(last.missing(readLines(t, path))) == 0 {
+				return
+			}
+			verifyEventually(t, path, func() facts {
+				last = part.observe()
+				return maps.Clone(last)
+			})
+		})
 	}
 }
 

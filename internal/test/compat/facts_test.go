@@ -17,6 +17,8 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+
+	"rhid/internal/test/lab"
 )
 
 // Set by scripts/record-release.sh.
@@ -40,7 +42,17 @@ var sourceDir = sync.OnceValue(func() string {
 	return strings.TrimSpace(string(out))
 })
 
-// forEachRelease runs test with the path of a fixture, for each release that has it.
+// fixturePaths returns the path of a fixture in each release that has it. With -short, that is only the latest release.
+func fixturePaths(t *testing.T, fixture string) []string {
+	t.Helper()
+	release := "*"
+	if testing.Short() {
+		release = lab.LatestRelease
+	}
+	return glob(t, filepath.Join("testdata", release, fixture))
+}
+
+// forEachRelease runs test with each of the fixturePaths.
 func forEachRelease(t *testing.T, fixture string, test func(t *testing.T, path string)) {
 	t.Helper()
 	if recording() {
@@ -49,7 +61,7 @@ func forEachRelease(t *testing.T, fixture string, test func(t *testing.T, path s
 		test(t, path)
 		return
 	}
-	for _, path := range glob(t, "testdata/*/"+fixture) {
+	for _, path := range fixturePaths(t, fixture) {
 		t.Run(strings.TrimPrefix(path, "testdata/"), func(t *testing.T) { test(t, path) })
 	}
 }

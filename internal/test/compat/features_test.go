@@ -169,9 +169,8 @@ func (n *node) resolves() bool {
 // TestFeatureState starts n1, without its peer, on the files that TestFeatures recorded. Its own
 // configuration is one that it must not use, and its client file is invalid.
 func TestFeatureState(t *testing.T) {
-	forEachRelease(t, "features/restored.txt", func(t *testing.T, path string) {
+	forEachCluster(t, "features/restored.txt", newFeatureCluster, func(t *testing.T, c *featureCluster, path string) {
 		state := filepath.Dir(path) + "/state"
-		c := newFeatureCluster(t)
 		n := c.nodes[0]
 		n.restore(state)
 		c.adaptLastGood()
@@ -202,9 +201,7 @@ func (c *featureCluster) adaptLastGood() {
 // TestDNSServerState starts n1 without its dns section. Only dns-server.json then leads it
 // to the DNS process, whose answers it must end.
 func TestDNSServerState(t *testing.T) {
-	forEachRelease(t, "dns-server", func(t *testing.T, dir string) {
-		c := newFeatureCluster(t)
-		c.runInParallel()
+	forEachCluster(t, "dns-server", newFeatureCluster, func(t *testing.T, c *featureCluster, dir string) {
 		n := c.nodes[0]
 		c.start()
 		startProcess(t, nil, "dns", "--socket", n.Dir+"/dns.sock", "--log-level", "warn")

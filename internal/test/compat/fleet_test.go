@@ -3,9 +3,11 @@ package compat
 import (
 	"bufio"
 	"crypto/sha256"
+	"fmt"
 	"io"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -38,6 +40,9 @@ type rolloutCase struct {
 	prepare func(f *fleet) string
 }
 
+// templateFile is a data file, which is beside the operator's configuration if that names it.
+const templateFile = "alert.tmpl"
+
 // rolloutCases use every operation and every role of the protocol. Only append to them.
 func rolloutCases() []rolloutCase {
 	pair := func(f *fleet) string {
@@ -64,6 +69,10 @@ func rolloutCases() []rolloutCase {
 		}},
 		{"skip", "--skip n3 --why CHG-1 --yes", func(f *fleet) string {
 			return strings.Replace(f.config, "delay: 1s", "delay: 2s", 1) + "journal: {max_age: 1000h}\n"
+		}},
+		{"data", "--why CHG-2", func(f *fleet) string { // no drill runs, so the webhook is never called
+			webhook := fmt.Sprintf(`{url: "http://%s:%d/", template_file: %s/%s}`, f.router, serverPort, packagedDir, templateFile)
+			return f.config + "journal: {max_age: 1000h}\nnotify: [{name: chat, events: [drill], webhook: " + webhook + "}]\n"
 		}},
 	}
 }
@@ -100,6 +109,9 @@ func newFleet(t *testing.T, installed string) *fleet {
 	}
 	return f
 }
+
+// newTreeFleet returns a fleet with this tree's daemons and agents, or with the release's when recording.
+func newTreeFleet(t *testing.T) *fleet { return newFleet(t, *recordBinary) }
 
 // localise adapts a text of any run to a host of this one.
 func (f *fleet) localise(h *host, text string) string {
@@ -213,7 +225,9 @@ func (f *fleet) observeHosts() facts {
 			found.addf("%s awaits a confirmation: %t", h.Name, config.RollbackAt != "")
 		}
 		files := map[string]string{}
-		for _, path := range append(glob(f.t, h.Dir+"/*.yaml"), h.Dir+"/gossip.keys") {
+		templates, err := filepath.Glob(h.Dir + "/" + templateFile)
+		check(f.t, err)
+		for _, path := range slices.Concat(glob(f.t, h.Dir+"/*.yaml"), templates, []string{h.Dir + "/gossip.keys"}) {
 			files[path] = readFile(f.t, path)
 		}
 		// The archive has moved in 0.6.0, and has kept its layout. The fixtures name its first place.

@@ -10,6 +10,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"rhid/internal/test/lab"
 )
 
 // fetchComment is the line that 0.5.0 appends to a fetched file. It is no part of the revision.
@@ -21,21 +23,33 @@ func TestHistoryState(t *testing.T) {
 	if recording() { // TestRolloutAgent has recorded it
 		return
 	}
-	forEachRelease(t, "history", func(t *testing.T, dir string) {
-		f := newFleet(t, "")
-		f.runInParallel()
-		copyDir(t, dir+"/state", f.hosts[0].Dir+"/state")
+	forEachCluster(t, "history", newTreeFleet, func(t *testing.T, f *fleet, dir string) {
+		f.hosts[0].restoreFolders(dir)
 		for range 2 { // the second time reads what the first has left
 			f.observeHistory(binary(t)).verify(t, dir+"/revisions.txt")
 		}
 	})
 }
 
-// recordHistory saves the history of n1, and what the release's commands return from it.
+// restoreFolders gives the host those that a fixture has of the daemon's directory (state) and the agent's (agent).
+func (h *host) restoreFolders(fixture string) {
+	for _, folder := range []string{"/state", "/agent"} {
+		if _, err := os.Stat(fixture + folder); err == nil {
+			copyDir(h.t, fixture+folder, h.Dir+folder)
+		}
+	}
+}
+
+// recordHistory saves the history of n1, and what the release's commands return from it. The node first gets a
+// revision of 0.5.0, as after a downgrade, so that the agent's list of imported revisions has an entry.
 func (f *fleet) recordHistory(dir string) {
 	check(f.t, os.RemoveAll(dir))
-	copyDir(f.t, f.hosts[0].Dir+"/state/history", dir+"/state/history")
+	h := f.hosts[0]
+	const former = "/state/history/000001.json"
+	writeFile(f.t, h.Dir+former, readFile(f.t, "testdata/"+lab.V05Release+"/history"+former))
 	f.observeHistory(*recordBinary).save(f.t, dir+"/revisions.txt")
+	copyDir(f.t, h.Dir+"/state/history", dir+"/state/history")
+	copyDir(f.t, h.Dir+"/agent/history", dir+"/agent/history")
 }
 
 // observeHistory lists the revisions of n1, and fetches each.
@@ -43,13 +57,18 @@ func (f *fleet) observeHistory(cli string) facts {
 	var revisions []map[string]any
 	check(f.t, json.Unmarshal([]byte(f.askFirstHost(cli, "config history -o json")), &revisions))
 	found := facts{}
+	if len(revisions) > 0 {
+		found.addf("%d revisions", len(revisions)) // a second import would add one
+	}
 	for _, revision := range revisions {
 		name := fmt.Sprint("revision ", revision["number"])
 		dir := f.t.TempDir()
 		delete(revision, "running") // it depends on the daemon
 		found.addValues(name+" ", revision)
 		f.askFirstHost(cli, fmt.Sprint("config fetch --dir ", dir, " --revision ", revision["number"]))
-		for file, content := range readTree(f.t, dir) {
+		files := readTree(f.t, dir)
+		delete(files, baseFile) // it describes the running configuration
+		for file, content := range files {
 			found.addf("%s has %s with hash %.8x", name, file, sha256.Sum256([]byte(fetchComment.ReplaceAllString(content, ""))))
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
@@ -39,16 +40,14 @@ func readSession(t *testing.T, dir string) (session []exchange) {
 // TestRolloutAgent sends the requests of a released CLI to this tree's agents, beside this tree's
 // daemons. When recording, it records all rollout fixtures.
 func TestRolloutAgent(t *testing.T) {
-	forEachRelease(t, "rollout", func(t *testing.T, dir string) {
+	forEachCluster(t, "rollout", newTreeFleet, func(t *testing.T, f *fleet, dir string) {
 		if recording() {
-			f := newFleet(t, *recordBinary)
 			f.rollOutWith(*recordBinary, dir)
-			copyDir(t, f.hosts[0].Dir+"/state/rollout", dir+"/state/rollout")
+			copyDir(t, f.hosts[0].Dir+"/agent/archive", dir+"/agent/archive")
+			f.recordBase(filepath.Dir(dir) + "/base")
 			f.recordHistory(filepath.Dir(dir) + "/history")
 			return
 		}
-		f := newFleet(t, "")
-		f.runInParallel()
 		f.runCases(dir, func(_ rolloutCase, dir, _ string) { f.replayRequests(dir) })
 	})
 }
@@ -163,6 +162,7 @@ func TestRolloutCLI(t *testing.T) {
 	}
 	t.Parallel()
 	forEachRelease(t, "rollout", func(t *testing.T, dir string) {
+		t.Parallel()
 		var rollouts sync.WaitGroup // they mostly wait
 		for _, c := range recordedCases(t, dir) {
 			dir := dir + "/" + c.name
@@ -252,13 +252,23 @@ func (f *fleet) rollOutWith(cli, dir string) {
 		source := f.t.TempDir()
 		writeFile(f.t, source+"/rhid.yaml", config)
 		writeFile(f.t, source+"/checks.yaml", "checks: {spare: {type: interface, device: lo}}\n")
-		var r recorder
-		runRollout(f.t, cli, c, source, dir, func(node string, ssh invocation) { r.connect(f.t, node, ssh, f.startAgent(f.host(node))) })
+		if strings.Contains(config, templateFile) {
+			writeFile(f.t, source+"/"+templateFile, `{"text": "a drill"}`+"\n")
+		}
+		f.rollOutOnce(cli, c, source, dir)
 		if recording() {
 			copyDir(f.t, source, dir)
-			r.save(f.t, dir+"/session.jsonl")
 		}
 	})
+}
+
+// rollOutOnce is runRollout with the installed agents. When recording, it saves their session in dir.
+func (f *fleet) rollOutOnce(cli string, c rolloutCase, source, dir string) {
+	var r recorder
+	runRollout(f.t, cli, c, source, dir, func(node string, ssh invocation) { r.connect(f.t, node, ssh, f.startAgent(f.host(node))) })
+	if recording() {
+		r.save(f.t, dir+"/session.jsonl")
+	}
 }
 
 // recorder keeps the exchanges of a rollout, with one ping for each agent and the last of repeated polls.
@@ -322,20 +332,23 @@ func (r *recorder) save(t *testing.T, path string) {
 	writeFile(t, path, text.String())
 }
 
-// TestRolloutState starts a node on the files that released agents archived. They are for the
-// operator, so the daemon must leave them as they are.
+// TestRolloutState starts a daemon and an agent on the files that released agents archived. They are for the
+// operator, so both must leave them as they are.
 func TestRolloutState(t *testing.T) {
 	if recording() {
 		return
 	}
-	forEachRelease(t, "rollout/state", func(t *testing.T, state string) {
-		c := newCluster(t, 1)
-		c.runInParallel()
-		n := c.nodes[0]
-		copyDir(t, state, n.Dir+"/state")
-		c.start()
-		n.stop()
-		if diff := cmp.Diff(readTree(t, state+"/rollout"), readTree(t, n.Dir+"/state/rollout")); diff != "" {
+	forEachCluster(t, "rollout", newTreeFleet, func(t *testing.T, f *fleet, dir string) {
+		h := f.hosts[0]
+		h.restoreFolders(dir)
+		f.systemctl(h, "start rhid")
+		f.askFirstHost(binary(t), "config fetch --dir "+t.TempDir())
+		f.systemctl(h, "stop rhid")
+		archive := "/agent/archive"
+		if _, err := os.Stat(dir + archive); err != nil {
+			archive = "/state/rollout" // before 0.6.0
+		}
+		if diff := cmp.Diff(readTree(t, dir+archive), readTree(t, h.Dir+archive)); diff != "" {
 			t.Errorf("the archive has changed (-recorded +now):\n%s", diff)
 		}
 	})

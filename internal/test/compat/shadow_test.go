@@ -27,9 +27,7 @@ func TestShadowInterfaces(t *testing.T) {
 // TestShadowState starts n1, without its peer, on the state directory of a shadow: first
 // live, when it must ignore the shadow folder, and then as a shadow.
 func TestShadowState(t *testing.T) {
-	forEachRelease(t, "shadow-state", func(t *testing.T, dir string) {
-		c := newShadowCluster(t)
-		c.runInParallel()
+	forEachCluster(t, "shadow-state", newShadowCluster, func(t *testing.T, c *testCluster, dir string) {
 		n := c.nodes[0]
 		if recording() {
 			recordShadowState(c, dir)

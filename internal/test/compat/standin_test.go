@@ -3,11 +3,14 @@ package compat
 import (
 	"bufio"
 	"context"
+	"flag"
 	"fmt"
 	"io"
 	"net"
 	"os"
 	"path/filepath"
+	"runtime"
+	"strconv"
 	"strings"
 	"sync"
 	"syscall"
@@ -23,6 +26,8 @@ const (
 	binaryVariable = "RHID_COMPAT_BINARY" // this tree's rhid
 )
 
+const testsPerCore = 4
+
 // TestMain lets the test binary stand in for the programs of a rollout.
 func TestMain(m *testing.M) {
 	var err error
@@ -34,7 +39,10 @@ func TestMain(m *testing.M) {
 	case strings.HasPrefix(arguments, "drain "): // an agent runs its own executable for this
 		err = syscall.Exec(os.Getenv(binaryVariable), os.Args, os.Environ())
 	default:
-		m.Run()
+		// The tests mostly wait for the timers of daemons, so several can share a core. The flag -parallel overrides this.
+		if err = flag.Set("test.parallel", strconv.Itoa(testsPerCore*runtime.GOMAXPROCS(0))); err == nil {
+			m.Run()
+		}
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)

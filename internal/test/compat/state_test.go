@@ -32,9 +32,7 @@ func TestSingleNodeState(t *testing.T) {
 // testState starts n1 on the state directory that a release left after commands. Its peers
 // stay down, or gossip would restore what the files lost.
 func testState(t *testing.T, fixture string, size int, commands []string) {
-	forEachRelease(t, fixture, func(t *testing.T, dir string) {
-		c := newCluster(t, size)
-		c.runInParallel()
+	forEachCluster(t, fixture, clusterOf(size), func(t *testing.T, c *testCluster, dir string) {
 		if recording() {
 			recordState(t, c, dir, commands)
 			return
@@ -98,9 +96,7 @@ func TestShrunkState(t *testing.T) {
 // TestPathsState covers paths.json. No interface shows it, but n1 gossips what it has read, and
 // n2 stores that in its empty directory.
 func TestPathsState(t *testing.T) {
-	forEachRelease(t, "paths", func(t *testing.T, dir string) {
-		c := newCluster(t, 2)
-		c.runInParallel()
+	forEachCluster(t, "paths", clusterOf(2), func(t *testing.T, c *testCluster, dir string) {
 		if recording() {
 			// Loopback has no path probes, so the release learns the paths from its peer.
 			writeFile(t, c.nodes[0].Dir+"/state/paths.json",
@@ -126,9 +122,7 @@ func TestPathsState(t *testing.T) {
 // the release reads made-up ones, and writes the file itself when an operator ends one of them.
 func TestStepDownState(t *testing.T) {
 	const stepDown = `{"reason": "its clients fail", "at": "2026-03-01T02:03:04Z", "arrived": true, "vip": "192.0.2.1/32"}`
-	forEachRelease(t, "step-downs", func(t *testing.T, dir string) {
-		c := newCluster(t, 2)
-		c.runInParallel()
+	forEachCluster(t, "step-downs", clusterOf(2), func(t *testing.T, c *testCluster, dir string) {
 		n := c.nodes[0]
 		stored := n.Dir + "/state/step-downs.json"
 		recorded := dir + "/state/step-downs.json"

@@ -9,15 +9,22 @@ import (
 	"rhid/internal/test/lab"
 )
 
-// lb-2 is rolled back, and stores the states that lb-1 records. After its upgrade, lb-1 recovers them from it.
 func TestReportAcrossTheLatestRelease(t *testing.T) {
 	t.Parallel()
+	testReportAcrossRelease(t, lab.LatestRelease)
+}
+
+// testReportAcrossRelease rolls lb-2 back, so that the release stores the states that lb-1 records. lb-1 then loses its
+// journal, and must recover them from lb-2, at the latest after the upgrade of lb-2.
+func testReportAcrossRelease(t *testing.T, commit string) {
 	began := time.Now()
 	p := startPair(t, design{serviceKeys: []string{"failback: {delay: 8s}"}})
-	release := p.lb2.InstallRelease(lab.LatestRelease)
-	for _, n := range p.hosts() {
-		n.Must("sed", "-i", "/^confirm_removals:/d; s/, standby_probes: true//", configFile) // the release lacks these keys
-		n.Rhid("reload", "--yes")
+	release := p.lb2.InstallRelease(commit)
+	if commit == lab.V05Release {
+		for _, n := range p.hosts() {
+			n.Must("sed", "-i", "/^confirm_removals:/d; s/, standby_probes: true//", configFile) // that release lacks these keys
+			n.Rhid("reload", "--yes")
+		}
 	}
 	p.daemons[p.lb2].Kill()
 	p.daemons[p.lb2] = p.lb2.Start("rhid", release, "run", "--config", configFile)
@@ -35,7 +42,7 @@ func TestReportAcrossTheLatestRelease(t *testing.T) {
 
 	p.lb1.Must("sh", "-c", "ls /var/lib/rhid/journal/recovered/*.jsonl")
 	for _, n := range p.hosts() {
-		release := n.InstallRelease(lab.LatestRelease)
+		release := n.InstallRelease(commit)
 		for _, command := range []string{"verify", "show", "availability"} {
 			n.Must(release, "audit", command)
 		}

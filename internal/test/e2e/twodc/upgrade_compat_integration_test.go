@@ -108,7 +108,7 @@ func (from upgradeSource) testUpgradeAndRollback(d *dc) {
 func (d *dc) startReleasedCluster(from upgradeSource) (binary string) {
 	config := d.config(settings{detection: from.detection, failback: "failback: {mode: auto, delay: 1s}"})
 	config = regexp.MustCompile(`  - name: b2\n(    .*\n)+|, b2|b2, `).ReplaceAllString(config, "")
-	if from.commit != lab.LatestRelease {
+	if from.commit != lab.LatestRelease && from.commit != lab.V05Release {
 		config = strings.ReplaceAll(config, ", watch_backlog: true", "") // releases before 0.5.0 refuse it
 	}
 	if from.lacksPorts {

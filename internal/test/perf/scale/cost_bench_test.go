@@ -13,11 +13,11 @@ import (
 	"rhid/internal/test/perf/figures"
 )
 
-// TestCost compares the CPU time of 0.4.0, 0.5.0 and this tree. The machine's speed varies, so the three take turns.
+// TestCost compares the CPU time of 0.5.0, 0.6.0 and this tree. The machine's speed varies, so the three take turns.
 func TestCost(t *testing.T) {
-	binaries := []string{lab.BuildRelease(t, lab.V04Release), lab.BuildRelease(t, lab.LatestRelease), lab.BuildRhid(t, false)}
+	binaries := []string{lab.BuildRelease(t, lab.V05Release), lab.BuildRelease(t, lab.LatestRelease), lab.BuildRhid(t, false)}
 	var table strings.Builder
-	table.WriteString("| CPU time of four nodes | 0.4.0 | 0.5.0 | this version | × 0.4.0 | × 0.5.0 |\n|---|---|---|---|---|---|\n")
+	table.WriteString("| CPU time of four nodes | 0.5.0 | 0.6.0 | this version | × 0.5.0 | × 0.6.0 |\n|---|---|---|---|---|---|\n")
 	row := func(measure string, ms []float64) {
 		fmt.Fprintf(&table, "| %s | %.0f ms | %.0f ms | %.0f ms | %.2f | %.2f |\n", measure, ms[0], ms[1], ms[2], ms[2]/ms[0], ms[2]/ms[1])
 	}

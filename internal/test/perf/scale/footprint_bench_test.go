@@ -151,7 +151,7 @@ func TestFootprint(t *testing.T) {
 	release := lab.BuildRelease(t, lab.LatestRelease)
 	current := lab.BuildRhid(t, false)
 	var b strings.Builder
-	b.WriteString("| a node of four | rhid 0.4 | rhid | ratio | keepalived | BIRD |\n|---|---|---|---|---|---|\n")
+	b.WriteString("| a node of four | latest release | rhid | ratio | keepalived | BIRD |\n|---|---|---|---|---|---|\n")
 	row := func(measure, format string, of func(usage) float64, programs ...usage) {
 		cells := []string{"–", "–", "–", "–"}
 		for i, u := range programs {

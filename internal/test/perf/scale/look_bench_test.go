@@ -21,11 +21,11 @@ const (
 	echoPort           = 5300
 )
 
-// TestCostOfEvidence compares the latest release, which does not look at its clients, with this tree.
+// TestCostOfEvidence compares 0.5.0, which has no evidence for each port, with this tree.
 // The machine's speed varies, so both run at the same time.
 func TestCostOfEvidence(t *testing.T) {
 	t.Setenv("RHID_LABS", "2") // for the two versions
-	release := lab.BuildRelease(t, lab.LatestRelease)
+	release := lab.BuildRelease(t, lab.V05Release)
 	current := lab.BuildRhid(t, false)
 	t.Run("idle", func(t *testing.T) {
 		const noise = 1.1 // This allows for the error of the measurement.

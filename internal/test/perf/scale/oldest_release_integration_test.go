@@ -8,6 +8,10 @@ import (
 	"rhid/internal/test/lab"
 )
 
+func TestV05NodeFollowsLargeStates(t *testing.T) {
+	testRollbackWithLargeStates(t, lab.V05Release)
+}
+
 func TestV04NodeFollowsLargeStates(t *testing.T) {
 	testRollbackWithLargeStates(t, lab.V04Release)
 }

@@ -10,10 +10,10 @@ import (
 	"rhid/internal/test/lab"
 )
 
-func TestStandbyOfTheLatestReleaseIsUntested(t *testing.T) {
+func TestStandbyOfV05ReleaseIsUntested(t *testing.T) {
 	t.Parallel()
 	p := prepare(t, "", "")
-	p.lb2.Start("rhid", p.lb2.InstallRelease(lab.LatestRelease), "run", "--config", configFile, "--node", "lb2")
+	p.lb2.Start("rhid", p.lb2.InstallRelease(lab.V05Release), "run", "--config", configFile, "--node", "lb2")
 	shell(p.lb1, "sed -i 's/cluster: {/&standby_probes: true, /' "+configFile)
 	p.lb1.StartRhid(configFile, "--node", "lb1")
 	p.waitServed("client", service4, p.lb1)
