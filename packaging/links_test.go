@@ -24,12 +24,13 @@ var (
 func brokenLinks(t *testing.T, root string, files []string) []string {
 	t.Helper()
 	var broken []string
+	valid := validTargets(t, root, files)
 	for _, name := range files {
 		if !strings.HasSuffix(name, ".md") {
 			continue
 		}
 		for _, target := range linkTargets(t, root, name) {
-			if !resolves(t, root, files, target) {
+			if !valid[target] {
 				broken = append(broken, name+": "+target)
 			}
 		}
@@ -52,12 +53,21 @@ func linkTargets(t *testing.T, root, page string) []string {
 	return targets
 }
 
-// resolves reports whether target is one of files or their directories, and has the heading that it names.
-func resolves(t *testing.T, root string, files []string, target string) bool {
+// validTargets returns what a link may name: the files, their directories, and the headings of the Markdown files.
+func validTargets(t *testing.T, root string, files []string) map[string]bool {
 	t.Helper()
-	path, anchor, _ := strings.Cut(target, "#")
-	exists := slices.ContainsFunc(files, func(f string) bool { return f == path || strings.HasPrefix(f, path+"/") })
-	return exists && (anchor == "" || slices.Contains(anchors(text(t, root, path)), anchor))
+	valid := map[string]bool{}
+	for _, name := range files {
+		for path := name; path != "."; path = filepath.Dir(path) {
+			valid[path] = true
+		}
+		if strings.HasSuffix(name, ".md") {
+			for _, anchor := range anchors(text(t, root, name)) {
+				valid[name+"#"+anchor] = true
+			}
+		}
+	}
+	return valid
 }
 
 func text(t *testing.T, root, name string) string {
@@ -148,11 +158,12 @@ func TestReleasedPathsPointToTheirPages(t *testing.T) {
 func TestMentionedPagesExist(t *testing.T) {
 	mention := regexp.MustCompile(`docs/[\w./-]+\.(md|yaml|txt|png|svg)\b(#[\w-]+)?`)
 	files := sourceFiles(t)
+	valid := validTargets(t, "..", files)
 	mentions := 0
 	for _, name := range files {
 		for _, page := range mention.FindAllString(text(t, "..", name), -1) {
 			mentions++
-			if !resolves(t, "..", files, page) && !slices.Contains(releasedPages(), page) {
+			if !valid[page] && !slices.Contains(releasedPages(), page) {
 				t.Errorf("%s mentions %s, which does not exist", name, page)
 			}
 		}
