@@ -43,7 +43,7 @@ VULN = $(GO) tool -modfile=tools/vuln/go.mod govulncheck
 # packages_with PATTERN FILES lists the packages that have a matching line in a matching file.
 packages_with = $(shell grep -rlE --include='$(2)' --exclude-dir=.git '$(1)' . 2>/dev/null | xargs -r -n1 dirname | sort -u)
 
-.PHONY: test test-all unit race matrix seeds mutate smoke core-labs integration compat interop test-kernels measure soak
+.PHONY: test test-all unit slow race matrix seeds mutate smoke core-labs integration compat interop test-kernels measure soak
 .PHONY: build install lint fmt fuzz bench demo lab package packages release vuln clean help check-root check-modules check-way
 
 help: ## list the targets
@@ -67,18 +67,22 @@ phases = for phase in $(1); do \
 	done
 TIER = RHID_BIN='$(abspath $(BIN))/rhid' scripts/run-tier.sh
 
-test: ## unit and simulator tests; as root also one lab with real routers
+test: ## tables and scripts; as root also one lab with real routers
+	@[ -z '$(IS_ROOT)' ] || scripts/install-test-deps.sh --smoke
 	@$(call phases,unit $(if $(IS_ROOT),smoke))
 	@[ -n '$(IS_ROOT)' ] || printf '\n%s\n' \
 	  '== The lab did NOT run: it needs root. Run "make smoke" as root on a throwaway machine.'
 
 test-all: check-root ## every test, and the whole fault matrix (needs root)
-	@$(call phases,unit integration compat race matrix)
+	@$(call phases,unit slow integration compat race matrix)
 
-unit: ## unit and simulator tests, no root needed
+unit: ## tables and scripts, no root needed
 	@scripts/run-unit.sh fast -timeout $(UNIT_TIMEOUT)
 
-race: ## with the race detector, the tests that "unit" runs without it
+slow: ## the matrix's sample, random worlds, older releases, and the race detector where goroutines matter
+	@scripts/run-unit.sh slow -timeout $(INTEGRATION_TIMEOUT)
+
+race: ## with the race detector, the tests that "slow" runs without it
 	@scripts/run-unit.sh race -timeout $(INTEGRATION_TIMEOUT)
 
 matrix: ## the simulator's whole fault matrix; FAMILY=hours or SHARD=2/8 for a part; UPDATE=1 rewrites the known failures
@@ -93,7 +97,7 @@ mutate: ## mutation test of the failover engine and the election; MUTATE='-n 500
 	$(GO) run ./internal/test/mutate $(MUTATE)
 
 smoke: build check-root ## one two-dc lab with the shipped configuration (needs root)
-	@scripts/install-test-deps.sh
+	@scripts/install-test-deps.sh --smoke
 	@$(TIER) smoke -timeout $(UNIT_TIMEOUT)
 
 core-labs: build check-root ## the labs of CI, from scripts/ci-labs.txt (needs root)

@@ -3,13 +3,20 @@
 # nothing when all is there; run it as often as you like.
 #
 #   scripts/install-test-deps.sh           install what is missing (root, apt)
+#   scripts/install-test-deps.sh --smoke   install only what `make test` needs
 #   scripts/install-test-deps.sh --check   list the packages that are missing; status 1 if any
 #
 # EXTRA_PACKAGES lists further packages as PACKAGE:COMMAND, separated by spaces.
 set -euo pipefail
 
+scope=all
+if [ "${1:-}" = --smoke ]; then
+	scope=smoke
+	shift
+fi
+
 # Package, and a file or command that tells that it is there. Files are named
-# where a command of that name may come from elsewhere.
+# where a command of that name may come from elsewhere. The first list is for `make test`.
 needs() {
 	cat <<'LIST'
 frr             /usr/lib/frr/zebra
@@ -21,6 +28,19 @@ frr             vtysh
 bird2           bird
 bird2           birdc
 haproxy         haproxy
+iproute2        ip
+iproute2        ss
+nftables        nft
+procps          sysctl
+procps          pgrep
+util-linux      unshare
+util-linux      nsenter
+util-linux      setpriv
+mount           mount
+systemd         systemd-analyze
+LIST
+	[ "$scope" = all ] || return 0
+	cat <<'LIST'
 nginx           nginx
 libnginx-mod-stream /usr/lib/nginx/modules/ngx_stream_module.so
 keepalived      keepalived
@@ -53,19 +73,9 @@ rsyslog         rsyslogd
 rsyslog-gnutls  /usr/share/doc/rsyslog-gnutls/copyright
 snmptrapd       snmptrapd
 snmpd           snmpd
-iproute2        ip
-iproute2        ss
 iptables        iptables-legacy
-nftables        nft
 tcpdump         tcpdump
 iputils-ping    ping
-procps          sysctl
-procps          pgrep
-util-linux      unshare
-util-linux      nsenter
-util-linux      setpriv
-mount           mount
-systemd         systemd-analyze
 dbus            dbus-daemon
 openssh-server  sshd
 openssh-client  ssh
@@ -107,7 +117,7 @@ if [ "${1:-}" = --check ]; then
 	[ ${#packages[@]} -eq 0 ] || { printf '%s\n' "${packages[@]}"; exit 1; }
 	exit 0
 fi
-[ $# -eq 0 ] || die "unknown argument $1; it takes --check or nothing"
+[ $# -eq 0 ] || die "unknown argument $1; it takes --smoke, --check or nothing"
 [ ${#packages[@]} -gt 0 ] || exit 0
 
 command -v apt-get >/dev/null || die "missing: ${packages[*]}; no apt-get here, install what corresponds to these Debian packages by hand"

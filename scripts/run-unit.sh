@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
 # run-unit.sh MODE [FLAGS OF go test]: run the tests that need no root.
 #
-#   fast   every test, with the race detector where goroutines matter
-#   race   with the race detector what "fast" runs without it
+#   fast   the tables and scripts, and the fixtures of the latest release
+#   slow   what "fast" leaves out: the matrix's sample, the random worlds, the whole daemons in the
+#          simulator, the older releases, and the race detector where goroutines matter
+#   race   with the race detector what "slow" runs without it
 #   seeds  the simulators' random tests on RHID_SEEDS new seeds, from RHID_FIRST_SEED
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -19,6 +21,13 @@ sim_scenes='ActiveNodeWithoutRoutersIsReplaced|FreezeAndFailback|OperatorOverrid
 sim_scenes+='|ReloadThatAddsACheckMovesNothing|StopWaitsForADrainedSuccessor|DrillKeepsConnections|LaterOverrideWins'
 sim_scenes+='|ReloadThatTakesTheActiveNodeOutOfTheOrder'
 
+# "fast" leaves out the tests that generate their cases, and the simulator of whole daemons.
+generated='TestMatrix|TestRandom.*|TestMutatedMessages|TestLinkDetectionAndFalseAlarms|FuzzAcceptedFileRuns'
+whole_daemons=internal/test/sim/daemons
+
+# This trades memory for the time that the compiler and the tests spend collecting garbage.
+export GOGC=${GOGC:-400}
+
 # Without this each test binary, and each daemon that a test starts, sleeps a second at its end.
 export GORACE=atexit_sleep_ms=20
 log=$(mktemp)
@@ -27,11 +36,18 @@ flags=("$@") status=0
 # Many tests wait for real sockets and timers, so two packages run on each processor.
 run() { "${GO:-go}" test -vet=off -p $((2 * $(nproc))) "${flags[@]}" "$@" 2>&1 | tee -a "$log" || status=$?; }
 race() { CGO_ENABLED=1 run -race "$@"; }
-packages() { "${GO:-go}" list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./... | grep "$@" -E "$without_race"; }
+tested() { "${GO:-go}" list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./...; }
+packages() { tested | grep "$@" -E "$without_race"; }
 
 case $mode in
 fast)
-	run $(packages)
+	# The longest come first, so that they do not run alone at the end.
+	run -short -skip "^($generated)\$" ./cluster ./internal/{rollout,daemon} ./internal/test/{sim,compat} \
+		$(tested | grep -v "$whole_daemons")
+	;;
+slow)
+	run -run "^($generated)\$" $(grep -rlE --include='*_test.go' "^func ($generated)\(" . | xargs -n1 dirname | grep -v "$whole_daemons")
+	run "./$whole_daemons" ./internal/test/compat
 	race ./internal/daemon ./announce/bgp $(packages -v) # the longest first
 	race -run "^Test($cluster_scenes|$sim_scenes)\$" ./cluster ./internal/test/sim/daemons
 	;;

@@ -144,7 +144,7 @@ type matrixCase struct {
 	seed   uint64
 
 	family            string
-	sampled           bool          // `make test` runs it
+	sampled           bool          // `make slow` runs it
 	watchFor          time.Duration // how long the faults last, if not the usual time
 	independentFaults int           // how many faults the oracle's bounds allow for, if not len(faults)
 }
