@@ -483,11 +483,11 @@ checks:
     # an Access-Request for user, or a Status-Server (RFC 5997) (access, status; default access)
     request: access
     # RADIUS shared secret
-    secret: lab-only
+    secret: "<secret>"
     # User-Name of an Access-Request
     user: rhid-probe
     # the user's password
-    password: lab-only
+    password: "<password>"
     # how the password is sent (pap, chap; default pap)
     auth: pap
     # expected answer to an Access-Request (accept, reject, any; default accept)
@@ -510,7 +510,7 @@ checks:
     # login user name (default anonymous)
     user: anonymous
     # the user's password
-    password: "rhid@bank.example"
+    password: "<password>"
     # whether to upgrade to TLS with AUTH TLS (RFC 4217) (none, explicit; default none)
     tls: none
     # skip verification of the certificate's chain and name
@@ -713,7 +713,7 @@ checks:
     type: haproxy
     user: ops
     # password of the statistics page
-    password: secret
+    password: "<password>"
     backend: atm
   haproxy-traffic:
     type: haproxy-rate
@@ -736,7 +736,7 @@ checks:
     type: haproxy-rate
     user: ops
     # password of the statistics page
-    password: secret
+    password: "<password>"
     backend: atm
   keepalive-udp:
     type: udp
@@ -780,7 +780,7 @@ checks:
     address: "10.9.1.7:3306"
     user: limits
     # the user's password
-    password: change-me
+    password: "<password>"
   mail-relay:
     type: smtp
     # name that EHLO gives; the name of this host by default
@@ -835,7 +835,7 @@ checks:
     # database to ask for (default postgres)
     database: pay
     # the user's password
-    password: change-me
+    password: "<password>"
     # SQL statement that must succeed after the login
     query: "SELECT pg_is_in_recovery()"
     # exact text of the first column in the first row of the query's result
@@ -1055,7 +1055,7 @@ checks:
     address: "10.9.1.8:389"
     bind_dn: "cn=rhid,dc=bank,dc=example"
     # password of bind_dn
-    password: not-a-real-one
+    password: "<password>"
   teller-web:
     type: http
     # VRF of the target, or default; see docs/how-to/vrf.md
