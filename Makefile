@@ -202,12 +202,13 @@ packages: ## build the packages for amd64 and arm64
 	for arch in $(ARCHES); do $(MAKE) --no-print-directory package ARCH=$$arch; done
 
 release: export MAKE := $(MAKE)
-release: ## packages, archives, SBOMs, licence notices and checksums of a clean commit, into dist/
+release: ## packages, archives, SBOMs, licence notices and checksums of a clean commit, into dist/; RHID_SIGNING_KEY=fingerprint signs them
 	@BIN='$(BIN)' DIST='$(DIST)' ARCHES='$(ARCHES)' PKG_VERSION='$(PKG_VERSION)' SBOM='$(SBOM)' packaging/release.sh
 
 # Not in CI: it needs the network, and its result changes without a commit.
-vuln: ## known vulnerabilities that rhid's code can reach; VULNFLAGS='-db file:///copy' works offline
-	$(VULN) $(VULNFLAGS) ./cmd/rhid
+vuln: ## fail for known vulnerabilities that have no OpenVEX statement; VULNFLAGS='-db file:///copy' works offline
+	$(GO) test -count=1 -run '^TestStatementsAreTrue$$' ./packaging/vex
+	$(VULN) -format json $(VULNFLAGS) ./cmd/rhid | $(GO) run ./packaging/vex
 
 clean: ## remove what was built
 	rm -rf $(BIN) $(DIST)
