@@ -239,7 +239,9 @@ func TestAnsibleInstallsRPM(t *testing.T) {
 	output(t, "make", "-C", "..", "package", "VERSION=v"+testVersion, "PKG_VERSION=0.1", "BIN="+filepath.Join(dist, "../bin"), "DIST="+older)
 	h := &host{t: t, name: "lb-1"}
 	h.boot(t.TempDir(), rpm)
-	output(t, "cp", "-r", "ansible", one(t, filepath.Join(older, "*.rpm")), h.file("/root"))
+	output(t, "cp", "-r", "ansible", one(t, filepath.Join(older, "*.rpm")), baseRPM(t, rpm), h.file("/root"))
+	// On Debian, rpm does not know that the required programs are installed.
+	h.run("HOME=/root rpm --install --justdb /root/base.rpm")
 
 	// Ansible chooses dnf by the distribution, and dnf needs the distribution's version.
 	h.run("mkdir -p /etc/dnf/vars; echo 9 >/etc/dnf/vars/releasever")

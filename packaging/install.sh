@@ -28,7 +28,7 @@ put() {
 
 # relocate FILE prints a file of the package with rhid's own paths moved to the prefix.
 relocate() {
-	sed -E "s#/usr/(bin|lib|share/doc)/rhid#$prefix/\1/rhid#g" "packaging/$1"
+	sed -E "s#/usr/(bin|lib|libexec|share/doc)/rhid#$prefix/\1/rhid#g" "packaging/$1"
 }
 
 install -m 755 "${BINARY:-$BIN/rhid}" "$root/bin/rhid"
@@ -36,7 +36,9 @@ for unit in rhid.service rhid-dns.service rhid-exec.service rhid-exec.socket; do
 	relocate "systemd/$unit" | put 644 "lib/systemd/system/$unit"
 done
 relocate systemd/exec-user.conf | put 644 lib/rhid/exec-user.conf
-relocate systemd/stop-post | put 755 lib/rhid/stop-post
+relocate systemd/stop-post | put 755 libexec/rhid/stop-post
+# Units and drop-ins that were written for releases up to 0.6.0 name this path.
+ln -sfn ../../libexec/rhid/stop-post "$root/lib/rhid/stop-post"
 relocate nfpm/postinstall.sh | put 755 lib/rhid/setup
 put 644 lib/rhid/needrestart.conf <packaging/needrestart/rhid.conf
 put 644 lib/sysusers.d/rhid.conf <packaging/systemd/sysusers.conf
@@ -46,12 +48,7 @@ put 644 lib/sysctl.d/60-rhid.conf <packaging/sysctl/60-rhid.conf
 "$BIN/rhid" completion zsh | put 644 share/zsh/site-functions/_rhid
 "$BIN/rhid" completion fish | put 644 share/fish/vendor_completions.d/rhid.fish
 "$BIN/rhid" man | put 644 share/man/man8/rhid.8
-find README*.md CHANGELOG.md CONTRIBUTING.md SECURITY.md LICENSE docs maintainers lab packaging/{ansible,monitoring} \
-	-type f ! -name '*.pyc' | while read -r file; do
-	put 644 "share/doc/rhid/$file" <"$file"
-done
-packaging/moved-pages.sh "$root/share/doc/rhid/docs"
-install -D -m 644 -t "$root/share/doc/rhid/examples" packaging/examples/*.yaml
+packaging/manual.sh "$root/share/doc/rhid"
 
 echo "Installed $root/bin/rhid."
 case $prefix in

@@ -28,7 +28,8 @@ func common() map[string]string {
 		"/usr/lib/systemd/system/rhid-exec.service":      "-rw-r--r--",
 		"/usr/lib/systemd/system/rhid-dns.service":       "-rw-r--r--",
 		"/usr/lib/systemd/system/rhid-exec.socket":       "-rw-r--r--",
-		"/usr/lib/rhid/stop-post":                        "-rwxr-xr-x",
+		"/usr/libexec/rhid/stop-post":                    "-rwxr-xr-x",
+		"/usr/lib/rhid/stop-post":                        "lrwxrwxrwx",
 		"/usr/lib/rhid/exec-user.conf":                   "-rw-r--r--",
 		"/usr/lib/sysusers.d/rhid.conf":                  "-rw-r--r--",
 		"/usr/lib/sysctl.d/60-rhid.conf":                 "-rw-r--r--",
@@ -77,6 +78,8 @@ func TestPackages(t *testing.T) {
 		want := common()
 		want["/usr/share/zsh/vendor-completions/_rhid"] = "-rw-r--r--"
 		want["/usr/share/doc/rhid/copyright"] = "-rw-r--r--"
+		want["/usr/share/doc/rhid/changelog.gz"] = "-rw-r--r--"
+		want["/usr/share/lintian/overrides/rhid"] = "-rw-r--r--"
 		checkContents(t, debContents(t, deb), want)
 		if got := output(t, "dpkg-deb", "-f", deb, "Package", "Version"); got != "Package: rhid\nVersion: "+testVersion+"\n" {
 			t.Errorf("control file says\n%s", got)
@@ -84,6 +87,7 @@ func TestPackages(t *testing.T) {
 	})
 	t.Run("rpm holds what it should", func(t *testing.T) {
 		want := common()
+		want["/usr/lib/rhid/stop-post"] = "l---------" // nfpm records no mode for a link, and Linux uses none.
 		want["/usr/share/zsh/site-functions/_rhid"] = "-rw-r--r--"
 		want["/usr/share/licenses/rhid/LICENSE"] = "-rw-r--r--"
 		want["/usr/share/licenses/rhid/THIRD_PARTY_NOTICES"] = "-rw-r--r--"
@@ -239,7 +243,7 @@ func checkUnit(t *testing.T, root string) {
 		t.Fatal(err)
 	}
 	// verify wants the commands to be there, and takes no other root for them.
-	local := regexp.MustCompile(`/usr/(bin|lib)/rhid\b`).ReplaceAllString(string(b), root+"$0")
+	local := regexp.MustCompile(`/usr/(bin|lib|libexec)/rhid\b`).ReplaceAllString(string(b), root+"$0")
 	copied := filepath.Join(t.TempDir(), "rhid.service")
 	writeFile(t, copied, local, 0o644)
 	out, err := exec.Command("systemd-analyze", "verify", "--recursive-errors=no", "--man=no", copied).CombinedOutput()

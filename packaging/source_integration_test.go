@@ -26,8 +26,8 @@ func TestInstallFromClone(t *testing.T) {
 
 	prefix := filepath.Join(staged, "usr/local")
 	checkVersion(t, filepath.Join(prefix, "bin/rhid"), commit)
-	for _, file := range filesBelow(t, prefix, "lib") {
-		if path := regexp.MustCompile(`/usr/(bin|lib|share/doc)/rhid`).FindString(text(t, prefix, file)); path != "" {
+	for _, file := range filesBelow(t, prefix, "lib", "libexec") {
+		if path := regexp.MustCompile(`/usr/(bin|lib|libexec|share/doc)/rhid`).FindString(text(t, prefix, file)); path != "" {
 			t.Errorf("%s refers to %s, outside the prefix", file, path)
 		}
 	}

@@ -1,0 +1,89 @@
+//go:build integration
+
+package packaging
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"rhid/internal/test/lab"
+)
+
+const upgradeConfig = `
+sites: [{name: here}]
+nodes: [{name: lb-1, site: here, address: 10.0.0.1}]
+services:
+  - {name: web, vips: [10.255.0.1/32], via: [kernel], check: {type: exec, command: [/bin/true]}}
+`
+
+// TestDebUpgradesRunningRelease installs this tree's .deb over that of the latest release, while its daemon announces a VIP.
+func TestDebUpgradesRunningRelease(t *testing.T) {
+	deb := one(t, filepath.Join(buildPackages(t, "package"), "*.deb"))
+	h := startHosts(t, buildReleasedDeb(t, lab.LatestRelease), upgradeConfig, 1)[0]
+	property := func(name string) string { return h.run("systemctl show --value rhid --property " + name) }
+	routes := func() string {
+		return h.run("ip -o address show to 10.255.0.1/32; ip route show table all 10.255.0.1/32")
+	}
+	start := func() {
+		t.Helper()
+		h.run("systemctl start rhid")
+		h.until("the VIP is announced", func() bool { return routes() != "" })
+	}
+	start()
+	released := property("MainPID")
+	announced := routes()
+	t.Log("before the upgrade: " + h.run("rhid version"))
+
+	output(t, "cp", deb, h.file("/root/new.deb"))
+	h.run("dpkg -i /root/new.deb; dpkg --verify rhid")
+	if pid := property("MainPID"); pid != released || routes() != announced {
+		t.Fatalf("the upgrade disturbed the daemon: process %s is now %s, and the routes are\n%s", released, pid, routes())
+	}
+	if got := property("ExecStopPost"); !strings.Contains(got, "path=/usr/libexec/rhid/stop-post ") {
+		t.Errorf("ExecStopPost is %s", got)
+	}
+	if left := h.run("find /usr/share/doc/rhid -name '*.keys' -o -name '*.pw'"); left != "" {
+		t.Errorf("the upgrade left secrets:\n%s", left)
+	}
+
+	// crash kills the daemon and returns the routes that are left. Without the marker of the first election,
+	// stop-post must not leave them to a restart. Restart=no keeps the next process from hiding the result.
+	crash := func(dropIn string) string {
+		t.Helper()
+		h.run("mkdir -p /etc/systemd/system/rhid.service.d")
+		writeFile(t, h.file("/etc/systemd/system/rhid.service.d/test.conf"), "[Service]\nRestart=no\n"+dropIn, 0o644)
+		h.run("systemctl daemon-reload; rm /run/rhid/decided; kill -KILL " + property("MainPID"))
+		h.until("the unit has failed", func() bool { return property("ActiveState") == "failed" })
+		return routes()
+	}
+	if left := crash(""); left != "" {
+		t.Errorf("a crash of the released daemon left\n%s", left)
+	}
+	start()
+	if version := h.run("/proc/" + property("MainPID") + "/exe version"); !strings.Contains(version, testVersion) {
+		t.Errorf("after a restart the daemon is %s", version)
+	}
+	if left := crash(""); left != "" {
+		t.Errorf("a crash of the new daemon left\n%s", left)
+	}
+	start()
+	if left := crash("ExecStopPost=\nExecStopPost=/usr/lib/rhid/stop-post\n"); left != "" {
+		t.Errorf("a crash under a drop-in with the old path left\n%s", left)
+	}
+	start()
+	if crash("ExecStopPost=\n") == "" {
+		t.Error("the routes disappear without stop-post too, so this test shows nothing")
+	}
+}
+
+// buildReleasedDeb builds the .deb of a released commit with that commit's own Makefile.
+func buildReleasedDeb(t *testing.T, commit string) string {
+	t.Helper()
+	source := t.TempDir()
+	archive := filepath.Join(t.TempDir(), "source.tar")
+	output(t, "git", "-C", "..", "archive", "--output", archive, commit)
+	output(t, "tar", "-xf", archive, "-C", source)
+	output(t, "make", "-C", source, "package", "BIN=bin", "DIST=dist")
+	return one(t, filepath.Join(source, "dist/*.deb"))
+}
