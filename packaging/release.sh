@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Builds a release into DIST; called by `make release`, which sets the variables below.
-# The result depends only on the commit and the toolchain: see maintainers/releasing.md.
+# Without RHID_SIGNING_KEY, the result depends only on the commit and the toolchain: see maintainers/releasing.md.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 : "${MAKE:?}" "${BIN:?}" "${DIST:?}" "${ARCHES:?}" "${PKG_VERSION:?}" "${SBOM:?}"
@@ -19,6 +19,12 @@ changes=$({
 	git status --porcelain --untracked-files=normal --ignored -- docs maintainers lab packaging
 } | sort -u)
 [ -z "$changes" ] || die "the working tree differs from the commit; commit or remove these files:"$'\n'"$changes"
+
+# sign FILE... signs the files if the publisher has a key.
+sign() {
+	[ -z "${RHID_SIGNING_KEY:-}" ] || packaging/sign.sh "$@"
+}
+sign --check
 
 SOURCE_DATE_EPOCH=$(git log -1 --format=%ct)
 export SOURCE_DATE_EPOCH
@@ -45,8 +51,15 @@ for arch in $ARCHES; do
 		--owner=0 --group=0 --numeric-owner --mode=u=rwX,go=rX,a-s "$name" | gzip -n >"$out/$name.tar.gz"
 done
 
+cp packaging/vex/rhid.openvex.json "$out/rhid_$PKG_VERSION.openvex.json"
+
+# A signature changes a package, so the checksums come after it.
+sign "$out"/*.deb "$out"/*.rpm
 (cd "$out" && sha256sum -- *) >"$work/SHA256SUMS"
+sign "$work/SHA256SUMS"
+
 mkdir -p "$DIST"
-install -m 644 -t "$DIST" "$out"/* "$work/SHA256SUMS"
+rm -f "$DIST/SHA256SUMS.asc" # the signature of an earlier release would not match
+install -m 644 -t "$DIST" "$out"/* "$work"/SHA256SUMS*
 echo "Release $PKG_VERSION is in $DIST:"
 cat "$DIST/SHA256SUMS"

@@ -15,7 +15,7 @@ argument_specs:
         description: The version to install from the hosts' repositories, also an older one. By default an installed version stays.
       rhid_verify_signature:
         type: bool
-        description: Whether dnf demands a trusted signature on rhid_package. The .rpm is unsigned unless you have signed it.
+        description: Whether dnf demands a trusted signature on rhid_package. Only a signed release has one.
       rhid_allow_removals:
         type: bool
         description: Confirms that this run may remove services, VIPs or nodes, as confirm_removals demands. Set it with -e.
