@@ -86,6 +86,14 @@ ansible-lint    ansible-lint
 python3-apt     /usr/lib/python3/dist-packages/apt/__init__.py
 rpm             rpm
 dnf             dnf
+lintian         lintian
+rpmlint         rpmlint
+cpio            cpio
+binutils        ar
+gnupg           gpg
+gnupg           gpg-agent
+gpgv            gpgv
+debsig-verify   debsig-verify
 needrestart     needrestart
 ca-certificates /etc/ssl/certs/ca-certificates.crt
 gcc             gcc
