@@ -32,6 +32,7 @@ type design struct {
 	serviceKeys []string // added to the service that `rhid init` writes
 	activeBoth  bool
 	dualStack   bool
+	notified    bool        // The pair sends its notifications to a receiver; see pair.pages.
 	maxconn     int         // HAProxy's; default 4000
 	synProxy    func(*pair) // installs one before rhid starts
 }
@@ -45,6 +46,7 @@ type pair struct {
 	lb1, lb2, router, client *lab.Node
 	daemons                  map[*lab.Node]*lab.Proc
 	route                    *lab.FIBWatch // the router's, to the IPv4 VIP
+	receiver                 receiver
 }
 
 func startPair(t *testing.T, d design) *pair {
@@ -56,6 +58,9 @@ func startPair(t *testing.T, d design) *pair {
 	}
 	l.Node("servers").ServeBackend(8443)
 	p.configure()
+	if d.notified {
+		p.startReceiver()
+	}
 	if d.synProxy != nil {
 		d.synProxy(p)
 	}
@@ -68,6 +73,9 @@ func startPair(t *testing.T, d design) *pair {
 		p.beginAtFirstNode()
 	}
 	p.awaitSteadyState()
+	if d.notified {
+		p.awaitSender()
+	}
 	p.route = p.router.WatchFIB(vip + "/32")
 	return p
 }
@@ -106,6 +114,9 @@ func (p *pair) configure() {
 	config := before + service
 	for _, key := range keys {
 		config += "    " + key + "\n"
+	}
+	if p.notified {
+		after += receiverConfig
 	}
 	gossipKeys := p.lb1.Must("cat", "/tmp/gossip.keys")
 	password := p.lb1.Must("cat", "/tmp/bgp.password")
