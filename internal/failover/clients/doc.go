@@ -17,7 +17,7 @@
 //
 //  1. [Watch.Observe] records what a report shows, and when (facts.go).
 //  2. It then derives a verdict on each port and VIP from those facts (verdicts.go). Once clients have contradicted
-//     a loss, failures count only if what was working has stopped (strangers.go, stream.go).
+//     a loss, failures count only if what was working has stopped (loss.go, stream.go).
 //  3. [Watch.Decide] combines the verdicts with what the probes of all nodes show, and says whether this node
 //     must step down, must stay, or leaves the question to the probes (decide.go).
 //  4. [Published.Update] chooses the verdicts that the peers, the alarms and the journal get (published.go).
