@@ -68,6 +68,9 @@ func (l *loop) applyProbeEffects(effects *failover.Effects) {
 	if effects.RetestStandby && l.d.standby != nil {
 		l.d.standby.Retest()
 	}
+	if effects.TestStandbyNow != nil && l.d.standby != nil {
+		l.d.standby.TestNow(effects.TestStandbyNow)
+	}
 	if effects.OpenPaths != nil {
 		l.d.state.PutJSON(pathsFile, effects.OpenPaths)
 	}

@@ -101,6 +101,8 @@ type Effects struct {
 	Recount bool
 	// RetestStandby asks for a round of standby probes soon.
 	RetestStandby bool
+	// TestStandbyNow has the ports whose standby probes must be sent at once.
+	TestStandbyNow []cluster.ServicePort
 	// ProbeRates has the VIPs whose probe rate has changed.
 	ProbeRates map[netip.Prefix]pathprobe.Rate
 	// ReverseProbes has the changed arguments of pathprobe.Prober.SetReverse.

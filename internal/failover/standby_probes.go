@@ -45,6 +45,9 @@ func (e *Engine) updateReadiness(s *service) {
 	if s.readiness.Update(&s.view, in) {
 		e.effects.RetestStandby = true
 	}
+	if s.evidence.HasNewLoss() {
+		e.effects.TestStandbyNow = append(e.effects.TestStandbyNow, s.readiness.UrgentTests(&s.view.Clock)...)
+	}
 	if s.readiness.Repairs() != repairs {
 		s.view.Recheck()
 	}

@@ -10,6 +10,8 @@ import (
 	"log/slog"
 	"maps"
 	"net/netip"
+	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -48,7 +50,7 @@ type Options struct {
 	Ask   func(ctx context.Context, node, argument string) ([]byte, error)
 }
 
-// Round is the result of testing every target.
+// Round is the result of testing every target, or those that TestNow has named.
 type Round struct {
 	Findings readiness.Findings
 	Began    time.Time
@@ -59,7 +61,11 @@ type Prober struct {
 	opts     Options
 	settings atomic.Pointer[Settings]
 	retest   chan struct{}
+	urgent   chan struct{}
 	rounds   chan Round
+
+	mu          sync.Mutex
+	urgentPorts map[cluster.ServicePort]bool
 
 	// Only the goroutine of Run uses the following.
 	host interface {
@@ -72,7 +78,8 @@ type Prober struct {
 
 // New returns a prober without targets.
 func New(opts Options) *Prober {
-	p := &Prober{opts: opts, retest: make(chan struct{}, 1), rounds: make(chan Round)}
+	p := &Prober{opts: opts, retest: make(chan struct{}, 1), urgent: make(chan struct{}, 1), rounds: make(chan Round)}
+	p.urgentPorts = map[cluster.ServicePort]bool{}
 	p.host = &tester{opts: opts, nextPeer: map[uplink]int{}}
 	p.settings.Store(&Settings{IsConfigured: func(cluster.ServicePort) bool { return false }})
 	return p
@@ -87,6 +94,16 @@ func (p *Prober) Configure(settings Settings) {
 // Retest starts the next round soon.
 func (p *Prober) Retest() { async.Signal(p.retest) }
 
+// TestNow tests some ports without delay and only once, because a failover may depend on the result. A whole round follows soon.
+func (p *Prober) TestNow(ports []cluster.ServicePort) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, port := range ports {
+		p.urgentPorts[port] = true
+	}
+	async.Signal(p.urgent)
+}
+
 // Rounds delivers the result of each round.
 func (p *Prober) Rounds() <-chan Round { return p.rounds }
 
@@ -100,9 +117,12 @@ func (p *Prober) Run(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case <-due:
+		case <-p.urgent:
+			p.testUrgentPorts(ctx)
+			continue
 		case <-p.retest:
 			interval = timing.StandbyRetest
-			if !async.Sleep(ctx, timing.StandbyRetest/2) { // The event that asks for the test is more urgent.
+			if !p.pause(ctx, timing.StandbyRetest/2) { // The event that asks for the test is more urgent.
 				return nil
 			}
 		}
@@ -113,11 +133,45 @@ func (p *Prober) Run(ctx context.Context) error {
 			continue
 		}
 		due = time.After(interval)
+		p.deliver(ctx, p.runRound(ctx, targets))
+	}
+}
+
+func (p *Prober) deliver(ctx context.Context, round Round) {
+	select {
+	case p.rounds <- round:
+	case <-ctx.Done():
+	}
+}
+
+// pause waits for a time, during which it serves TestNow. It reports false if ctx has ended.
+func (p *Prober) pause(ctx context.Context, length time.Duration) bool {
+	over := time.After(length)
+	for {
 		select {
-		case p.rounds <- p.runRound(ctx, targets):
 		case <-ctx.Done():
+			return false
+		case <-over:
+			return true
+		case <-p.urgent:
+			p.testUrgentPorts(ctx)
 		}
 	}
+}
+
+func (p *Prober) testUrgentPorts(ctx context.Context) {
+	p.mu.Lock()
+	ports := p.urgentPorts
+	p.urgentPorts = map[cluster.ServicePort]bool{}
+	p.mu.Unlock()
+
+	all := p.settings.Load().Targets
+	targets := slices.DeleteFunc(slices.Clone(all), func(t Target) bool { return !ports[t.ServicePort] })
+	if len(targets) == 0 {
+		return
+	}
+	p.deliver(ctx, Round{Began: time.Now(), Findings: p.test(ctx, targets)})
+	p.Retest() // A single test may have met a reload of the firewall.
 }
 
 // runRound tests a port twice if its finding has changed to anything but a success. One lost packet, or a reload of the
@@ -130,7 +184,7 @@ func (p *Prober) runRound(ctx context.Context, targets []Target) Round {
 			doubtful = append(doubtful, target)
 		}
 	}
-	if doubtful != nil && async.Sleep(ctx, timing.StandbyRetest) {
+	if doubtful != nil && p.pause(ctx, timing.StandbyRetest) {
 		maps.Copy(round.Findings, p.test(ctx, doubtful))
 	}
 	p.previous = round.Findings

@@ -65,6 +65,29 @@ func TestNewFailureIsTestedTwice(t *testing.T) {
 	})
 }
 
+// The active node steps down two seconds into a loss, and must know by then what the standbys do with the same port.
+func TestUrgentTestWaitsForNothing(t *testing.T) {
+	const accepts, drops = cluster.StandbyAccepts, cluster.StandbyDrops
+	synctest.Test(t, func(t *testing.T) {
+		p := New(Options{Log: slog.New(slog.DiscardHandler)})
+		p.host = &scriptedHost{findings: []cluster.StandbyFinding{accepts, drops, drops, accepts}}
+		p.Configure(Settings{Targets: []Target{{ServicePort: https}}})
+		go p.Run(t.Context()) //nolint:errcheck // it returns none
+		<-p.Rounds()
+		asked := time.Now()
+		for _, state := range []string{"at rest", "about to test again"} {
+			p.TestNow([]cluster.ServicePort{https})
+			if got := (<-p.Rounds()).Findings[https]; got != drops || time.Since(asked) > 0 {
+				t.Errorf("%s: found %s after %s, want %s at once", state, got, time.Since(asked), drops)
+			}
+			synctest.Wait()
+		}
+		if got := (<-p.Rounds()).Findings[https]; got != accepts || time.Since(asked) > 2*time.Second {
+			t.Errorf("the next round found %s after %s, want %s within 2 s", got, time.Since(asked), accepts)
+		}
+	})
+}
+
 func TestLargestRequestFits(t *testing.T) {
 	vip := netip.MustParsePrefix("ffff:ffff:ffff:ffff:ffff:ffff:ffff:ffff/128")
 	ports := slices.Repeat([]cluster.ServicePort{{VIP: vip, Port: 65535, UDP: true}}, maxBatch)

@@ -220,7 +220,8 @@ func (s *Service) settleTime() time.Duration { return max(s.lossTime(), s.propag
 // lossTally sums up the reports of all nodes.
 type lossTally struct {
 	count       int       // how many reports are losses
-	lastEndedAt time.Time // when that number last fell
+	lastBeganAt time.Time // when that number last rose
+	lastEndedAt time.Time // when it last fell
 	filtered    bool      // Some report puts its loss down to a filter.
 	filteredAt  time.Time // when that last held
 }
@@ -242,6 +243,9 @@ func (s *Service) countLosses() (unreachable bool) {
 				unreachable = unreachable || report.Unreachable
 			}
 		}
+	}
+	if count > s.losses.count {
+		s.losses.lastBeganAt = s.view.Now
 	}
 	if count < s.losses.count {
 		s.losses.lastEndedAt = s.view.Now
@@ -265,6 +269,11 @@ func (s *Service) anyAttemptFailed() bool {
 
 // HasLoss reports that some node has lost probes where they are known to pass.
 func (s *Service) HasLoss() bool { return s.losses.count > 0 }
+
+// HasNewLoss reports that some node has lost probes within the last loss_time, so that a step-down may be about to follow.
+func (s *Service) HasNewLoss() bool {
+	return s.HasLoss() && s.view.Now.Sub(s.losses.lastBeganAt) < s.lossTime()
+}
 
 // RouteIsLost reports that this node's probes of every VIP have stopped being answered.
 func (s *Service) RouteIsLost() bool {

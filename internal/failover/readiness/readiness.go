@@ -1,5 +1,5 @@
 // Package readiness judges the findings of standby probes: whether this node would accept a service's clients if it
-// had to take over. The verdict is a warning. It changes no election, except that a repair can end a step-down.
+// had to take over. The active node reads the findings before it steps down, and a repair can end a step-down.
 package readiness
 
 import (
@@ -32,6 +32,7 @@ func PortsOf(conf *config.Service) (ports []cluster.ServicePort) {
 type Service struct {
 	ports     []port
 	testedAt  time.Time // when the latest round began
+	askedAt   time.Time // when UrgentTests last asked for a test
 	published *cluster.Readiness
 	stepDown  stepDown
 }
@@ -66,10 +67,17 @@ func (s *Service) Configure(wanted []cluster.ServicePort) {
 
 // Observe takes the findings of a round, and reports whether the service must be evaluated.
 func (s *Service) Observe(findings Findings, began time.Time) (changed bool) {
-	s.testedAt = began
+	if began.Before(s.testedAt) { // An urgent test has overtaken this round.
+		return false
+	}
 	for i := range s.ports {
 		p := &s.ports[i]
-		if finding, tested := findings[p.ServicePort]; tested && finding != p.Finding {
+		finding, tested := findings[p.ServicePort]
+		if !tested {
+			continue
+		}
+		s.testedAt = began
+		if finding != p.Finding {
 			*p = port{PortTest: cluster.PortTest{ServicePort: p.ServicePort, Finding: finding}}
 			changed = true
 		}
@@ -93,6 +101,20 @@ func (s *Service) Update(v *view.Service, in Input) (retest bool) {
 	}
 	s.publish(&v.Clock)
 	return s.stepDown.follow(in.SteppedDownAt, s.testedAt, s.ports)
+}
+
+// UrgentTests returns the ports to test at once. It is called while a loss of probes awaits its confirmation, and asks again
+// every StandbyUrgent. The active node then knows whether the same rule set has just reached its standbys.
+func (s *Service) UrgentTests(clock *timing.Clock) (ports []cluster.ServicePort) {
+	if len(s.ports) == 0 || clock.Within(s.askedAt, timing.StandbyUrgent) {
+		return nil
+	}
+	s.askedAt = clock.Now
+	clock.WakeAt(s.askedAt.Add(timing.StandbyUrgent))
+	for i := range s.ports {
+		ports = append(ports, s.ports[i].ServicePort)
+	}
+	return ports
 }
 
 // differsFromActiveNode reports whether a port fails in a way that clients would meet too.

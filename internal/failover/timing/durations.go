@@ -136,6 +136,8 @@ const (
 	StandbyInterval = 15 * time.Second
 	// StandbyRetest is the wait before a new failure is tested again. A reload of firewalld is usually shorter.
 	StandbyRetest = 2 * time.Second
+	// StandbyUrgent is how often a node tests the ports of a service whose probes have just been lost.
+	StandbyUrgent = 500 * time.Millisecond
 	// StandbyComparison is how long a standby must differ from the active node, so that both have been tested since a change.
 	StandbyComparison = StandbyInterval + StandbyRetest + 3*time.Second
 )

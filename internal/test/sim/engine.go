@@ -374,6 +374,9 @@ func (n *node) deliver(events ...failover.Event) {
 	if effects.RetestStandby {
 		n.scheduleStandbyRound(timing.StandbyRetest / 2)
 	}
+	if effects.TestStandbyNow != nil {
+		n.testStandbyNow()
+	}
 	n.watchClients(effects.WatchClients)
 	if effects.State != nil {
 		state := *effects.State

@@ -113,7 +113,7 @@ func (s *setup) setOption(key, value string, bound *time.Duration) (err error) {
 		"reflect": &s.Reflect, "bmp": &s.BMP, "in-band-gossip": &s.InBandGossip, "extra-bgp": &s.ExtraBGP,
 		"no-icmp": &s.NoICMP, "same-as": &s.SameAS, "bfd": &s.BFD, "ecmp": &s.ECMP, "init": &s.Init, "off": new(bool),
 		"udp": &s.SecondPortUDP, "idle-second-vip": &s.IdleSecondVIP, "no-routed-answers": &s.NoRoutedAnswers,
-		"two-routers": &s.TwoRouters,
+		"two-routers": &s.TwoRouters, "standby-probes": &s.StandbyProbes,
 	}
 	switch key {
 	case "policy":

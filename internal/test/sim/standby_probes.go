@@ -29,6 +29,18 @@ func (n *node) scheduleStandbyRound(delay time.Duration) {
 	})
 }
 
+// testStandbyNow has the result of a single test after the time that the real prober waits for its packets.
+func (n *node) testStandbyNow() {
+	const batchTime = 100 * time.Millisecond
+	round := failover.StandbyTested{Began: n.w.now, Findings: n.standbyFindings()}
+	n.w.after(batchTime, func() {
+		if n.running() {
+			n.deliver(round)
+			n.scheduleStandbyRound(timing.StandbyRetest / 2)
+		}
+	})
+}
+
 func (n *node) standbyFindings() readiness.Findings {
 	canSend := func(h *Host) bool {
 		peer := n.cluster.nodes[h]
