@@ -108,6 +108,8 @@ type PortReport struct {
 	// Ignored means that this host has sent no answer at all to a failed SYN, or to a stalled connection's data.
 	// That is the sign of this host's firewall: a packet that was lost on the way would not have been seen at all.
 	Ignored bool
+	// Direct means that a failed SYN may have been ignored: its answer would bypass this host, as with direct server return.
+	Direct bool
 
 	// Connected means that a TCP port has a client's established connection. It is set only beside Failed or Refused,
 	// and may be some seconds old.

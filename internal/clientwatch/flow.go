@@ -358,6 +358,7 @@ func (f *flow) fail() {
 		}
 		if !f.udp && f.attempt == requested && !f.down.hasAcked {
 			f.noteIgnored()
+			f.counts().Direct = f.vip.direct
 		}
 	}
 	f.deadline = time.Time{}

@@ -226,7 +226,7 @@ func TestTracker(t *testing.T) {
 		{name: "a new connection after a tunnelled one", script: "0 ~ A 7 7;" + opened + "100", want: PortReport{Completed: 1}},
 
 		{name: "direct", direct: true, script: "0 > S 99; 700 > A 100 500; 710 > A 100 520; 800", want: PortReport{Completed: 1, Working: 1}},
-		{name: "direct, no answer", direct: true, script: "0 > S 99; 1000", want: PortReport{Failed: 1}},
+		{name: "direct, no answer", direct: true, script: "0 > S 99; 1000", want: PortReport{Failed: 1, Direct: true}},
 		{name: "direct, repeated", direct: true, script: "0 > A 100 500 10; 200 > A 100 500 10; 300", want: PortReport{Stalled: 1}},
 		{name: "direct, unknown", script: "0 > S 99; 2 > A 100 500 10; 5 > A 110 520; 1500", want: PortReport{Completed: 1, Working: 1}},
 		{name: "direct, UDP", direct: true, port: dns, script: "0 > -; 2000"},

@@ -145,6 +145,7 @@ func (r Report) including(earlier Report) Report {
 		sum.Misaddressed += before.Misaddressed
 		sum.Connected = sum.Connected || before.Connected
 		sum.Ignored = sum.Ignored || before.Ignored
+		sum.Direct = sum.Direct || before.Direct
 		r.Ports[port] = sum
 	}
 	return r

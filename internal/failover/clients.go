@@ -25,8 +25,6 @@ type clientEvidence struct {
 	unsampledSince time.Time // since when this node is suspected and has no sample of its clients; otherwise zero
 	checkDueBy     time.Time // when the next result is due of a health check that has timed out
 	answersDue     []uint16  // The watcher was told that a health check expects answers at these UDP ports.
-	announced      bool      // This node was announcing at the last evaluation.
-	withdrawnAt    time.Time // when it last stopped
 
 	// These are the verdicts.
 	decision  clients.Decision  // whether the clients confirm or contradict the lost probes
@@ -92,7 +90,6 @@ func (s *service) askClients(watching bool) (e recovery.Evidence) {
 
 	// 2. Judge the clients at the VIPs whose probes are lost.
 	situation := s.evidence.ForClients(own, suspected)
-	situation.Returned = c.trackOwnRoute(own.Act.Announcing(), s.view.Now)
 	c.decision = c.watch.Decide(&s.view.Clock, &situation)
 
 	// 3. Collect what else can prove a fault or delay one: the listeners, a backup with all clients, a missing sample.
@@ -115,16 +112,6 @@ func (s *service) askClients(watching bool) (e recovery.Evidence) {
 		s.evidence.CountServed(&e, c.published.Evidence)
 	}
 	return e
-}
-
-// trackOwnRoute reports whether this node withdrew its route so recently that connections may have outlasted the withdrawal.
-func (c *clientEvidence) trackOwnRoute(announcing bool, now time.Time) (recently bool) {
-	const connectionsOutlast = time.Minute
-	if c.announced && !announcing {
-		c.withdrawnAt = now
-	}
-	c.announced = announcing
-	return now.Sub(c.withdrawnAt) < connectionsOutlast
 }
 
 // weighFault decides whether this node has a fault for which it must step down.

@@ -15,10 +15,10 @@ func TestCheckThatSaysFullCountsLikeAFullQueue(t *testing.T) {
 		seen clientwatch.PortReport
 		want services.Code
 	}{
-		"the server is not full":    {false, clientwatch.PortReport{Failed: 2, Working: 6}, services.CodeSteppedDown},
-		"it is full":                {true, clientwatch.PortReport{Failed: 2, Working: 6}, services.CodeHealthy},
-		"clients wait in its queue": {true, clientwatch.PortReport{Failed: 2, Waiting: 9}, services.CodeHealthy},
-		"its terminals fail too":    {true, clientwatch.PortReport{Failed: 2, Stalled: 6}, services.CodeSteppedDown},
+		"the server is not full":    {false, clientwatch.PortReport{Failed: 2, Ignored: true, Working: 6}, services.CodeSteppedDown},
+		"it is full":                {true, clientwatch.PortReport{Failed: 2, Ignored: true, Working: 6}, services.CodeHealthy},
+		"clients wait in its queue": {true, clientwatch.PortReport{Failed: 2, Ignored: true, Waiting: 9}, services.CodeHealthy},
+		"its terminals fail too":    {true, clientwatch.PortReport{Failed: 2, Ignored: true, Stalled: 6}, services.CodeSteppedDown},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := restingRig(t, threeNodes(atm("self, peer", "ports: [443]")), Options{PathProbes: true, ClientWatch: true})

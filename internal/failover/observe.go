@@ -133,6 +133,9 @@ func (s *service) updateFitness(network evidence.Summary, shared *surroundings) 
 		in.Export.NoRouter = services.Reason{Code: services.CodeNoRouter, Evidence: "its router forwards none of its probes"}
 	}
 	state := s.fitness.Update(&in)
+	if s.attempts.AwaitsProbes {
+		state.Impair(services.Reason{Code: services.CodeFailback, Evidence: "fail-back waits until the service probes pass again"})
+	}
 	s.returnBehindSuccessor(state.Fitness)
 	state.Depends = services.Dependency(s.health.Outcome.Blame)
 	state.Penalty = s.health.Penalty

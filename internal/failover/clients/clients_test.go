@@ -54,8 +54,11 @@ func watched(conf *config.Service, port clientwatch.Port, connections bool, peri
 
 func TestVerdicts(t *testing.T) {
 	busy := period{time.Minute, counts{Completed: 2}}
-	failing := counts{Failed: 1, Working: 6}
+	failing := counts{Failed: 1, Ignored: true, Working: 6}
+	answered := counts{Failed: 1, Working: 6}
+	unseen := counts{Failed: 1, Direct: true, Working: 6}
 	ignored := counts{Failed: 1, Ignored: true}
+	full := counts{Failed: 1, Ignored: true, QueueFull: true}
 	for name, tt := range map[string]struct {
 		periods []period
 		want    cluster.ClientVerdict
@@ -71,14 +74,15 @@ func TestVerdicts(t *testing.T) {
 			[]period{{1400 * time.Millisecond, failing}}, cluster.ClientsFailing,
 			"port 8583: 0 of 14 new connections completed in 1.4 s; 6 old ones work",
 		},
-		"a blip":                {[]period{busy, {1900 * time.Millisecond, failing}}, cluster.ClientsServed, ""},
-		"longer than loss_time": {[]period{busy, {lossTime, failing}}, cluster.ClientsFailing, ""},
-		"failed long ago":       {[]period{{lossTime, failing}, {time.Hour, counts{}}}, cluster.ClientsFailing, ""},
-		"repaired":              {[]period{{lossTime, failing}, {once, counts{Completed: 1}}}, cluster.ClientsServed, ""},
-		"one scan":              {[]period{{once, failing}, {time.Minute, counts{}}}, cluster.ClientsUnknown, ""},
-		"two scans":             {[]period{{once, failing}, {time.Minute, counts{}}, {once, failing}}, cluster.ClientsUnknown, ""},
-		"a repeated SYN":        {[]period{{once, failing}, {time.Second, counts{}}, {once, failing}}, cluster.ClientsFailing, ""},
-		"one refusal":           {[]period{{once, counts{Refused: 1}}}, cluster.ClientsFailing, ""},
+		"a blip":                     {[]period{busy, {1900 * time.Millisecond, failing}}, cluster.ClientsServed, ""},
+		"longer than loss_time":      {[]period{busy, {lossTime, failing}}, cluster.ClientsFailing, ""},
+		"failed long ago":            {[]period{{lossTime, failing}, {time.Hour, counts{}}}, cluster.ClientsFailing, ""},
+		"repaired":                   {[]period{{lossTime, failing}, {once, counts{Completed: 1}}}, cluster.ClientsServed, ""},
+		"a scanner that is answered": {[]period{{time.Minute, answered}}, cluster.ClientsUnknown, ""},
+		"direct, one scan":           {[]period{{once, unseen}, {time.Minute, counts{}}}, cluster.ClientsUnknown, ""},
+		"direct, two scans":          {[]period{{once, unseen}, {time.Minute, counts{}}, {once, unseen}}, cluster.ClientsUnknown, ""},
+		"direct, a repeated SYN":     {[]period{{once, unseen}, {time.Second, counts{}}, {once, unseen}}, cluster.ClientsFailing, ""},
+		"one refusal":                {[]period{{once, counts{Refused: 1}}}, cluster.ClientsFailing, ""},
 		"the listener is back": {
 			[]period{{once, counts{Refused: 1, Listener: clientwatch.NoListener}}, {once, counts{Listener: clientwatch.Listens}}},
 			cluster.ClientsUnknown, "",
@@ -87,21 +91,21 @@ func TestVerdicts(t *testing.T) {
 		"one terminal of many": {[]period{{time.Minute, counts{Stalled: 1, Working: 1}}}, cluster.ClientsUnknown, ""},
 		"an ignored SYN":       {[]period{{once, ignored}}, cluster.ClientsFailing, ""},
 		"an ignored terminal":  {[]period{{once, counts{Stalled: 1, Ignored: true}}}, cluster.ClientsFailing, ""},
-		"an ignored stranger":  {[]period{{once, counts{Working: 1}}, {time.Hour, counts{}}, {once, ignored}}, cluster.ClientsUnknown, ""},
-		"ignored, and full":    {[]period{{once, counts{Failed: 1, Ignored: true, QueueFull: true}}}, cluster.ClientsOverloaded, ""},
+		"an ignored SYN, late": {[]period{{once, counts{Working: 1}}, {time.Hour, counts{}}, {once, ignored}}, cluster.ClientsFailing, ""},
+		"ignored, and full":    {[]period{{once, full}}, cluster.ClientsOverloaded, ""},
 		"terminals retransmit": {
 			[]period{{time.Second, counts{Stalled: 6}}}, cluster.ClientsFailing, "port 8583: no new connection in 1 s; 6 old ones get no answer",
 		},
 		"a slow server":          {[]period{{time.Minute, counts{Waiting: 6}}}, cluster.ClientsUnknown, ""},
-		"full, with quiet ones":  {[]period{{lossTime, counts{Failed: 1, QueueFull: true}}}, cluster.ClientsOverloaded, ""},
+		"full, with quiet ones":  {[]period{{lossTime, full}}, cluster.ClientsOverloaded, ""},
 		"full, because it hangs": {[]period{{lossTime, counts{Failed: 1, Waiting: 6, QueueFull: true}}}, cluster.ClientsFailing, ""},
 		"full": {
-			[]period{{lossTime, counts{Failed: 1, Working: 6, Waiting: 90, QueueFull: true}}}, cluster.ClientsOverloaded,
+			[]period{{lossTime, counts{Failed: 1, Ignored: true, Working: 6, Waiting: 90, QueueFull: true}}}, cluster.ClientsOverloaded,
 			"port 8583: 0 of 20 new connections completed in 2 s; 6 old ones work; the accept queue is full",
 		},
-		"full no more": {[]period{{lossTime, counts{Failed: 1, QueueFull: true}}, {time.Minute, counts{}}}, cluster.ClientsUnknown, ""},
+		"full no more": {[]period{{lossTime, full}, {time.Minute, counts{}}}, cluster.ClientsUnknown, ""},
 		"full, then dropped": {
-			[]period{{lossTime, counts{Failed: 1, QueueFull: true}}, {2 * lossTime, counts{Failed: 1}}}, cluster.ClientsFailing, "",
+			[]period{{lossTime, full}, {2 * lossTime, ignored}}, cluster.ClientsFailing, "",
 		},
 	} {
 		w, clock := watched(service, clientwatch.Port{Number: 8583}, true, tt.periods...)
@@ -119,17 +123,23 @@ func TestUnlistedPortMayIgnoreAClient(t *testing.T) {
 	}
 }
 
-// A move takes every VIP along, so the clients of one speak for a family that has none.
-func TestStrangerAtAnIdleVIPMovesNoWorkingClients(t *testing.T) {
-	idle := netip.MustParsePrefix("2001:db8::10/128")
-	port := clientwatch.Port{Number: 8583}
-	conf := &config.Service{VIPs: []netip.Prefix{address, idle}, Ports: service.Ports}
-	for working, moves := range map[int]bool{0: true, 6: false} {
-		w, clock := watched(conf, port, true, period{lossTime, counts{Working: working}})
-		w.Observe(idle, report(port, counts{Failed: 1, Ignored: true}, false), clock.Now)
-		got := w.Decide(clock, &Situation{Losses: []Loss{{VIP: idle, Confirmed: true}}, Suspected: conf.VIPs, Settled: true})
-		if (len(got.Failed) > 0) != moves {
-			t.Errorf("%d working terminals: %+v, want a move: %t", working, got, moves)
+// A rule set may lose the line of one address family or one port, and keep the others.
+func TestConnectionsSpeakOnlyForTheirOwnPort(t *testing.T) {
+	second := netip.MustParsePrefix("2001:db8::10/128")
+	conf := &config.Service{VIPs: []netip.Prefix{address, second}, Ports: service.Ports}
+	served := target{address, clientwatch.Port{Number: 8583}}
+	for failing, moves := range map[target]bool{served: false, {second, served.port}: true, {address, clientwatch.Port{Number: 443}}: true} {
+		w, clock := watched(conf, served.port, true)
+		in := Situation{Announcing: true, Suspected: conf.VIPs, Settled: true}
+		for _, vip := range conf.VIPs {
+			in.Losses = append(in.Losses, Loss{VIP: vip, Ports: []uint16{8583, 443}, Confirmed: true})
+		}
+		w.Decide(clock, &in)
+		w.Observe(served.vip, report(served.port, counts{Completed: 1}, true), clock.Now)
+		clock.Now = clock.Now.Add(time.Minute)
+		w.Observe(failing.vip, report(failing.port, counts{Failed: 1, Ignored: true}, true), clock.Now)
+		if got := w.Decide(clock, &in); (len(got.Failed) > 0) != moves {
+			t.Errorf("an attempt at %v is dropped: %+v, want a move: %t", failing, got, moves)
 		}
 	}
 }
@@ -230,6 +240,7 @@ func TestDecisions(t *testing.T) {
 	noPorts := &config.Service{VIPs: service.VIPs}
 	goes := Decision{Failed: service.VIPs}
 	drops := Decision{Failed: service.VIPs, Dropped: true}
+	dropped := counts{Failed: 1, Ignored: true}
 	stays := Decision{Stays: true, Serves: true}
 	for name, tt := range map[string]struct {
 		conf        *config.Service
@@ -239,24 +250,24 @@ func TestDecisions(t *testing.T) {
 		change      func(*Situation)
 		want        Decision
 	}{
-		"failing":                   {service, tcp, counts{Failed: 1}, true, nil, drops},
-		"failing, and no suspicion": {service, tcp, counts{Failed: 1}, true, func(s *Situation) { s.Suspected = nil }, drops},
-		"failing UDP":               {service, udp, counts{Failed: 1}, true, func(s *Situation) { s.Losses[0].Ports = []uint16{443} }, goes},
-		"an unconfirmed loss":       {service, tcp, counts{Failed: 1}, true, func(s *Situation) { s.Losses[0].Confirmed = false }, Decision{}},
-		"a new route":               {service, tcp, counts{Failed: 1}, true, func(s *Situation) { s.Settled = false }, Decision{}},
+		"failing":                   {service, tcp, dropped, true, nil, drops},
+		"failing, and no suspicion": {service, tcp, dropped, true, func(s *Situation) { s.Suspected = nil }, drops},
+		"failing UDP":               {service, udp, dropped, true, func(s *Situation) { s.Losses[0].Ports = []uint16{443} }, goes},
+		"an unconfirmed loss":       {service, tcp, dropped, true, func(s *Situation) { s.Losses[0].Confirmed = false }, Decision{}},
+		"a new route":               {service, tcp, dropped, true, func(s *Situation) { s.Settled = false }, Decision{}},
 		"a flood at a working port": {service, tcp, counts{Failed: 999}, true, func(s *Situation) { s.Losses[0].Ports = []uint16{443} }, stays},
-		"an unlisted port fails":    {service, other, counts{Failed: 1}, true, nil, stays},
+		"an unlisted port fails":    {service, other, dropped, true, nil, stays},
 		"an unlisted port is used":  {service, other, counts{Completed: 1}, false, nil, stays},
-		"no ports, and failing":     {noPorts, other, counts{Failed: 1}, true, nil, drops},
+		"no ports, and failing":     {noPorts, other, dropped, true, nil, drops},
 		"no ports, and a scan":      {noPorts, other, counts{Refused: 1}, true, nil, stays},
 		"served":                    {service, tcp, counts{Completed: 1}, false, nil, Decision{Stays: true, Serves: true, Proven: true}},
 		"nothing to lose":           {service, tcp, counts{}, false, nil, Decision{}},
 		"an idle member":            {service, tcp, counts{}, false, func(s *Situation) { s.SharesFlows = true }, stays},
 		"closed everywhere": {
-			service, tcp, counts{Refused: 1}, true, func(s *Situation) { s.ClosedEverywhere = []uint16{8583} }, Decision{Stays: true},
+			service, tcp, counts{Refused: 1}, true, func(s *Situation) { s.Standbys.NoneListens = []uint16{8583} }, Decision{Stays: true},
 		},
 		"closed everywhere, and nothing to lose": {
-			service, tcp, counts{Refused: 1}, false, func(s *Situation) { s.ClosedEverywhere = []uint16{8583} }, goes,
+			service, tcp, counts{Refused: 1}, false, func(s *Situation) { s.Standbys.NoneListens = []uint16{8583} }, goes,
 		},
 	} {
 		w, clock := watched(tt.conf, tt.port, tt.connections, period{lossTime, tt.seen})
@@ -271,6 +282,7 @@ func TestDecisions(t *testing.T) {
 		got.Seen = ""
 		got.Arrived = false
 		got.Connections = false
+		got.OnlyNewConnections = false
 		if diff := cmp.Diff(tt.want, got, cmp.Comparer(func(a, b netip.Prefix) bool { return a == b })); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", name, diff)
 		}

@@ -4,10 +4,8 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
-	"time"
 
 	"rhid/cluster"
-	"rhid/internal/clientwatch"
 	"rhid/internal/failover/timing"
 )
 
@@ -17,6 +15,8 @@ import (
 
 // Situation is what the probes of all nodes show, for a node that announces. The peers' verdicts enter this package only here.
 type Situation struct {
+	// Announcing is false for a node without a route. All other fields are then zero.
+	Announcing bool
 	// Losses has the VIPs whose probes some node has lost.
 	Losses []Loss
 	// Suspected has the VIPs whose loss this node's route may cause.
@@ -25,18 +25,14 @@ type Situation struct {
 	Settled bool
 	// WasFiltered means that the probes were known to be filtered moments ago, for example before a failover.
 	WasFiltered bool
-	// Searching means that some node's attempt has failed in this outage, so the same loss here may be the same fault.
-	Searching bool
-	// TerminalsMoved means that only new connections have failed in this outage, at peers whose terminals may now come here.
-	TerminalsMoved bool
-	// Returned means that this node withdrew its route only recently, so its connections may be older than its present route.
-	Returned bool
+	// NewConnectionsFailed means that peers have failed in this outage, and only because they dropped new connections.
+	NewConnectionsFailed bool
+	// SteppedDown means that this node announces as the last resort.
+	SteppedDown bool
 	// SharesFlows means that the routers spread the traffic over this node and others, so a loss is not known to be here.
 	SharesFlows bool
-	// BesideBackup means that a peer's backup route draws some of the clients, whose connections may linger here.
-	BesideBackup bool
-	// ClosedEverywhere has the ports that no other node listens on either.
-	ClosedEverywhere []uint16
+	// Standbys says whether another node would serve a port that fails here.
+	Standbys Standbys
 }
 
 // Loss is a VIP whose probes some node has lost.
@@ -49,6 +45,8 @@ type Loss struct {
 	Confirmed bool
 	// Filter is what a filter against probes is known to drop at this VIP, from before the loss.
 	Filter Filter
+	// FilterCameWithService means that the filter was known before this node began to announce.
+	FilterCameWithService bool
 	// PassedHere means that some of the lost probes had passed at this node. The loss is then a new event: it is not
 	// the known filter, and it has not come with the service from another node.
 	PassedHere bool
@@ -61,6 +59,9 @@ type Filter struct {
 	// Ports has the TCP ports whose service probes it drops.
 	Ports []uint16
 }
+
+// IsZero reports that the filter drops nothing.
+func (f Filter) IsZero() bool { return !f.WholeVIP && len(f.Ports) == 0 }
 
 // Decision is what the clients say about a situation. If Failed is empty and Stays is false, the probes alone count.
 type Decision struct {
@@ -79,7 +80,7 @@ type Decision struct {
 	Arrived bool
 	// Connections means that established connections work at that port.
 	Connections bool
-	// OnlyNewConnections means that this node must step down for failures that may also be those of strangers at a new filter.
+	// OnlyNewConnections means that this node must step down only because it drops new connections, as a new allow list would too.
 	OnlyNewConnections bool
 	// Dropped means that this node must step down for clients that get no answer, which a missing listener does not explain.
 	Dropped bool
@@ -109,13 +110,16 @@ func (w *Watch) Decide(clock *timing.Clock, in *Situation) (d Decision) {
 	sortWorstFirst(all)
 	worst := all[0]
 	d.Seen = worst.String()
+	if worst.Verdict == cluster.ClientsFailing && w.vips[worst.VIP].ports[keyOf(worst)].lacksListener() {
+		d.Seen += "; nothing listens"
+	}
 	d.Arrived = worst.Verdict != cluster.ClientsCutOff
 	d.Connections = worst.Working > 0
 	if len(d.Failed) == 0 {
 		w.weighSuspicion(&d, clock, all, in)
 	} else {
-		d.OnlyNewConnections = w.mayBeNewFilter(all, clock.Now)
-		d.Dropped = slices.ContainsFunc(all, func(e cluster.ClientEvidence) bool { return w.dropsClients(e, clock.Now) })
+		d.OnlyNewConnections = w.onlyNewConnectionsFail(all)
+		d.Dropped = slices.ContainsFunc(all, w.dropsClients)
 	}
 	return d
 }
@@ -140,13 +144,13 @@ func (w *Watch) needsMove(e cluster.ClientEvidence, in *Situation) bool {
 }
 
 // dropsClients reports whether the clients of a port have failed from the start of the loss, and none has been refused.
-func (w *Watch) dropsClients(e cluster.ClientEvidence, now time.Time) bool {
+func (w *Watch) dropsClients(e cluster.ClientEvidence) bool {
 	if e.Verdict != cluster.ClientsFailing || e.UDP {
 		return false
 	}
 	v := w.vips[e.VIP]
-	p := v.ports[clientwatch.Port{Number: e.Port}]
-	return p.seen.refusedAt.IsZero() && w.contradictionOf(v, p, now).comesAfter(&p.seen)
+	p := v.ports[keyOf(e)]
+	return p.seen.refusedAt.IsZero() && !p.loss.knownFilter && !p.hasCompletedDuringLoss()
 }
 
 // relevantEvidence decides which clients may answer a suspicion.
@@ -197,8 +201,8 @@ func (w *Watch) weighSuspicion(d *Decision, clock *timing.Clock, evidence []clus
 // staysWhileQuiet decides whether the service stays while no client shows either success or failure.
 //
 // The service stays if a move would reset a connection or take a working port away, or if the loss has another likely
-// cause: a known filter, or another node that shares the traffic. The first client that fails then moves it.
-// If there is nothing to lose, the probes alone count.
+// cause: a filter, or another node that shares the traffic. The first client that fails then moves it.
+// Otherwise there is nothing to lose, and the probes alone count.
 //
 // Without this rule, a filter against probes would move the service, and reset terminals that were merely quiet.
 //

@@ -10,16 +10,17 @@
 //   - A listed port is one that the service's configuration names. All other ports are counted together, as port 0.
 //   - The verdict on a port is served, failing, overloaded (its accept queue is full), cut off (no packets
 //     arrive) or unknown (no client has shown anything).
-//   - Clients contradict a loss if they work at a lost port. A stranger is a sender that a filter is meant to drop.
+//   - A new connection that completes at a lost port shows the loss to be a filter against probes.
+//   - A stranger is a sender that such a filter is meant to drop, such as a scanner.
 //   - The watch is blind if the kernel cannot show the packets. There are then no verdicts, and the probes alone count.
 //
 // # The order of the conclusions
 //
 //  1. [Watch.Observe] records what a report shows, and when (facts.go).
-//  2. It then derives a verdict on each port and VIP from those facts (verdicts.go). Once clients have contradicted
-//     a loss, failures count only if what was working has stopped (loss.go, stream.go).
+//  2. It then derives a verdict on each port and VIP from those facts (verdicts.go). Behind a filter against
+//     probes, failures count only if what was working has stopped (loss.go, stream.go).
 //  3. [Watch.Decide] combines the verdicts with what the probes of all nodes show, and says whether this node
-//     must step down, must stay, or leaves the question to the probes (decide.go).
+//     must step down, must stay, or leaves the question to the probes (decide.go, futile_moves.go).
 //  4. [Published.Update] chooses the verdicts that the peers, the alarms and the journal get (published.go).
 //
 // # An ordinary run

@@ -38,8 +38,7 @@ type portFacts struct {
 	streams  streams
 
 	// A completed attempt ends all of these runs.
-	failedAttempts     failures
-	failedStream       failures // This is the part of failedAttempts without retransmissions and long pauses.
+	failedAttempts     failures // These are the failures that may be this host's fault; see ownFailures.
 	stalledConnections failures
 	ignoredConnections failures // This is the part of stalledConnections that this host has caused.
 }
@@ -90,14 +89,15 @@ func (w *Watch) record(v *vip, r *clientwatch.Report, now time.Time) (changed bo
 		if counts.Listener != p.seen.latest.Listener {
 			changed = true
 		}
-		p.seen.streams.record(counts, v.ownFailures(key, counts), now, w.lossTime)
-		counts.Ignored = counts.Ignored && key.Number != 0 && !w.hasWorked
-		p.seen.record(counts, now, w.lossTime)
+		failed := w.ownFailures(v, key, counts)
+		ignored := counts.Ignored && key.Number != 0
+		p.seen.streams.record(counts, failed, now, w.lossTime)
+		p.seen.recordAttempts(counts, failed, ignored, now, w.lossTime)
+		p.seen.recordConnections(counts, ignored && !w.hasWorked, now, w.lossTime)
 		if key.Number != 0 && !key.UDP {
 			p.seen.recordArrivals(r.Senders[key], r.Before[key], now)
 		}
 	}
-	v.recordBusyPorts(now)
 	return changed
 }
 
@@ -124,17 +124,21 @@ func discountUnlisted(key clientwatch.Port, counts clientwatch.PortReport) clien
 	return counts
 }
 
-// ownFailures returns how many attempts of a report may have failed because of this host. If the host has answered a SYN,
-// the way back to that client is lost. That is no reason to reset the connections of all others.
-func (v *vip) ownFailures(key clientwatch.Port, counts clientwatch.PortReport) int {
-	if counts.Ignored || key.UDP || !v.seen.connections {
+// ownFailures returns how many attempts of a report may have failed because of this host. A SYN that the host has answered is
+// a scanner's, or its client has no way back. That is no reason to reset the connections of all others, unless nothing
+// at all is seen to get back from this host.
+func (w *Watch) ownFailures(v *vip, key clientwatch.Port, counts clientwatch.PortReport) int {
+	mayBeDropped := counts.Ignored || counts.Direct || key.UDP
+	nothingReturns := v.hasLostPathProbes() && !w.hasWorked
+	if mayBeDropped || nothingReturns || !v.seen.connections {
 		return counts.Failed + counts.Refused
 	}
 	return counts.Refused
 }
 
-// record adds a report. One refusal proves a run of failures, and so does one client that the report marks as ignored.
-func (f *portFacts) record(r clientwatch.PortReport, now time.Time, lossTime time.Duration) {
+// recordAttempts adds a report, of whose attempts so many are own failures. One refusal proves a run of failures,
+// and so does one attempt that the host has ignored.
+func (f *portFacts) recordAttempts(r clientwatch.PortReport, failed int, ignored bool, now time.Time, lossTime time.Duration) {
 	listenerIsBack := f.latest.Listener == clientwatch.NoListener && r.Listener == clientwatch.Listens
 	if listenerIsBack {
 		f.forgetFailedAttempts()
@@ -155,16 +159,13 @@ func (f *portFacts) record(r clientwatch.PortReport, now time.Time, lossTime tim
 	case r.Refused > 0:
 		f.refusedAt = now
 		f.failedAttempts.add(now, true)
-	case r.Failed > 0:
-		f.failedAttempts.add(now, r.Ignored)
+	case failed > 0:
+		f.failedAttempts.add(now, ignored)
 	}
-	if r.Completed == 0 && r.Refused+r.Failed > r.Repeated {
-		f.failedStream.addWithin(streamPause, burstLength, now)
-	}
-	f.recordConnections(r, now, lossTime)
 }
 
-func (f *portFacts) recordConnections(r clientwatch.PortReport, now time.Time, lossTime time.Duration) {
+// recordConnections adds a report's established connections. isConclusive means that one which stalls proves a run of failures.
+func (f *portFacts) recordConnections(r clientwatch.PortReport, isConclusive bool, now time.Time, lossTime time.Duration) {
 	// A server may leave some messages unanswered, so waiting clients count only if its accept queue is full too.
 	processHangs := r.Waiting > 0 && f.wasFull(now, lossTime)
 	if r.Working > 0 {
@@ -173,17 +174,14 @@ func (f *portFacts) recordConnections(r clientwatch.PortReport, now time.Time, l
 		return
 	}
 	if r.Stalled > 0 || processHangs {
-		f.stalledConnections.add(now, r.Ignored && r.Stalled > 0)
+		f.stalledConnections.add(now, isConclusive && r.Stalled > 0)
 	}
 	if r.Unacknowledged > 0 || processHangs {
-		f.ignoredConnections.add(now, r.Ignored && r.Unacknowledged > 0)
+		f.ignoredConnections.add(now, isConclusive && r.Unacknowledged > 0)
 	}
 }
 
-func (f *portFacts) forgetFailedAttempts() {
-	f.failedAttempts = failures{}
-	f.failedStream = failures{}
-}
+func (f *portFacts) forgetFailedAttempts() { f.failedAttempts = failures{} }
 
 func (f *portFacts) forgetStalls() {
 	f.stalledConnections = failures{}
@@ -195,7 +193,7 @@ func (f *portFacts) wasFull(now time.Time, lossTime time.Duration) bool {
 	return now.Sub(f.fullAt) < lossTime
 }
 
-// recordArrivals must be called after record, whose counts it reads.
+// recordArrivals must be called after recordAttempts, whose counts it reads.
 func (f *portFacts) recordArrivals(senders clientwatch.Senders, before clientwatch.Established, now time.Time) {
 	if f.latest.Sampled { // The clients' packets may all be outside the sample.
 		senders |= clientwatch.Clients
@@ -223,18 +221,12 @@ func (f *failures) hasBegun() bool { return !f.first.IsZero() }
 // add records a failure. The run is proven once it has lasted for ClientFailure, or by one conclusive
 // failure. A run that is not proven starts again after a pause of more than ClientRetry.
 func (f *failures) add(now time.Time, conclusive bool) {
-	f.addWithin(timing.ClientRetry, timing.ClientFailure, now)
-	f.proven = f.proven || conclusive
-}
-
-// addWithin is like add, with other limits for the pause and for the length that proves the run.
-func (f *failures) addWithin(pause, length time.Duration, now time.Time) {
-	expired := !f.proven && now.Sub(f.last) > pause
+	expired := !f.proven && now.Sub(f.last) > timing.ClientRetry
 	if !f.hasBegun() || expired {
 		f.first = now
 	}
 	f.last = now
-	if now.Sub(f.first) >= length {
+	if conclusive || now.Sub(f.first) >= timing.ClientFailure {
 		f.proven = true
 	}
 }

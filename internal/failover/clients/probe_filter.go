@@ -36,14 +36,24 @@ func (f *vipFacts) isPauseOfQuietClients(silence, lossTime time.Duration) bool {
 	return sporadic && silence < timing.ClientSilence
 }
 
-// filterExplainsLoss decides whether a node that has no clients yet may put lost probes down to a filter.
+// filterExplainsLoss decides whether a node without connections may put lost probes down to a filter until a client fails.
 //
-// The probes were known to be filtered when the loss began, usually at the node that was active before.
-// Quiet terminals take seconds to reconnect after a failover, so the new active node stays until clients fail.
+// It may if the probes were known to be filtered when the loss began, usually at the node that was active before. It also may if
+// service probes that used to pass here still arrive at a port with a listener: this host's firewall drops them, and any client
+// that it drops too will be seen.
 //
-// Without this rule, the new active node would step down before its clients had arrived, and the service would move again.
+// Without this rule, a new allow list would move a service whose clients are rare, or that has only just moved.
 //
-// Script: filter-outlasts-failover.
+// Scripts: filter-outlasts-failover, allow-list-before-rare-clients.
 func (w *Watch) filterExplainsLoss(in *Situation) bool {
-	return in.WasFiltered || w.anyPort(func(p *port) bool { return p.loss.expectsTerminals() })
+	isExplained := func(v *vip) bool {
+		for _, p := range v.ports {
+			hostDropsProbes := p.loss.beganHere && !p.seen.arrivals.probedAt.Before(p.loss.since) && !p.lacksListener()
+			if p.awaitsClients || (hostDropsProbes && !v.hasLostPathProbes()) {
+				return true
+			}
+		}
+		return false
+	}
+	return in.WasFiltered || w.anyVIP(isExplained)
 }

@@ -19,10 +19,6 @@ const (
 	pauseFactor = 3
 	// minFailures is 2, because a single failure may be a lost packet.
 	minFailures = 2
-	// streamPause is the longest pause between two new attempts that fail as one stream. One client's attempts are further apart.
-	streamPause = 1500 * time.Millisecond
-	// burstLength is the time within which new attempts count as one sender's burst, and not yet as a stream.
-	burstLength = 250 * time.Millisecond
 	// quietPause is how long quiet terminals may take to send again, and so to notice a failover.
 	quietPause = 40 * time.Second
 	// workingMemory is for how long the reports count a connection as working after its last packet.

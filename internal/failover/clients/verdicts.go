@@ -20,15 +20,16 @@ func (w *Watch) renewVerdicts(v *vip, now time.Time) (changed bool) {
 	fellSilent := !v.seen.blind && v.seen.terminals.haveFallenSilent(now)
 	changed = cutOff != v.cutOff || fellSilent != v.fellSilent
 	v.cutOff = cutOff
-	v.wasCutOff = v.wasCutOff || (cutOff && !v.wholeLossSince.IsZero())
 	v.fellSilent = fellSilent
 	for key, p := range v.ports {
 		previous := p.verdict
+		awaitedClients := p.awaitsClients
+		p.awaitsClients = v.mustAwaitClients(p, now)
 		p.renewVerdict(w.began, now, w.lossTime)
-		if p.verdict == cluster.ClientsFailing && w.discountStrangers(v, key, now) {
+		if p.verdict == cluster.ClientsFailing && !w.failuresConfirmLoss(v, key, now) {
 			p.verdict = p.seen.verdictWithoutFailures()
 		}
-		if p.verdict != previous {
+		if p.verdict != previous || p.awaitsClients != awaitedClients {
 			changed = true
 		}
 	}
@@ -55,9 +56,9 @@ func (p *port) renewVerdict(began, now time.Time, lossTime time.Duration) {
 // judge decides whether the clients of a port are served.
 //
 // A port is served if an attempt has completed within loss_time. Otherwise it is failing if its connections have stalled,
-// or its attempts have failed, for ClientFailure (0.5 s). At a listed port one refusal is enough, and so is one ignored
-// client until any has been served. If only the attempts fail and the accept queue is full, the port is overloaded
-// instead. A verdict stands until a client contradicts it, however long that takes.
+// or its attempts have failed, for ClientFailure (0.5 s). At a listed TCP port, one attempt that the host drops or refuses is
+// enough, and so is one ignored connection until any has worked. If only the attempts fail and the accept queue is full,
+// the port is overloaded instead. A verdict stands until a client contradicts it, however long that takes.
 //
 // Without this rule, a node that takes no new connections would keep the service, or a peak of load would move it.
 //

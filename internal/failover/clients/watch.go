@@ -18,6 +18,16 @@ type Watch struct {
 	lossTime time.Duration
 
 	hasWorked bool // The service has worked for some client, at any VIP.
+
+	// connected has the ports to which a new connection has completed at this node during their loss. It outlasts
+	// the watch, which a reload or the restart of a standby can interrupt while a filter stands.
+	connected map[target]bool
+}
+
+// target is one port of a VIP.
+type target struct {
+	vip  netip.Prefix
+	port clientwatch.Port
 }
 
 // vip holds the facts about one VIP, and the verdicts that follow from them.
@@ -27,7 +37,7 @@ type vip struct {
 
 	wholeLossSince   time.Time // Since then the path probes are lost too. It is zero while they are answered.
 	wholeLossIsKnown bool      // That loss was known to be a filter when it began.
-	wasCutOff        bool      // No packets arrived for a part of that loss.
+	lossPassedHere   bool      // This was Loss.PassedHere at the last decision.
 
 	cutOff     bool // No packets arrive for the VIP any more.
 	fellSilent bool // Some of its busy connections have stopped sending.
@@ -35,10 +45,11 @@ type vip struct {
 
 // port holds the facts about one port of a VIP, and the verdict that follows from them.
 type port struct {
-	seen    portFacts
-	verdict cluster.ClientVerdict
-
+	seen portFacts
 	loss portLoss
+
+	verdict       cluster.ClientVerdict
+	awaitsClients bool // See mustAwaitClients.
 }
 
 // Requests tell the watcher how to watch each VIP.
@@ -53,12 +64,12 @@ func (w *Watch) Set(mode clientwatch.Mode, conf *config.Service, now time.Time, 
 	for address := range w.vips {
 		requests[address] = clientwatch.Request{}
 	}
-	*w = Watch{}
+	*w = Watch{connected: w.connected}
 	if mode == clientwatch.Off {
 		return requests
 	}
 	request := clientwatch.Request{Mode: mode, Ports: ListedPorts(conf)}
-	*w = Watch{request: request, vips: map[netip.Prefix]*vip{}, began: now, lossTime: lossTime}
+	*w = Watch{request: request, vips: map[netip.Prefix]*vip{}, began: now, lossTime: lossTime, connected: w.connected}
 	for _, address := range conf.VIPs {
 		w.vips[address] = newVIP(request.Ports)
 		requests[address] = request

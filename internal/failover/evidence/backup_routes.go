@@ -27,7 +27,7 @@ func (s *Service) vipForBackup(othersFirst bool) netip.Prefix {
 		lost := verdict.unreachable || (!othersFirst && s.aboutToBeConfirmed(vip))
 		// If only a port fails, at an active node of this site, a backup route could not outrank that node's.
 		outranked := slices.ContainsFunc(s.path(vip).Nodes, activeInThisSite)
-		if lost && !verdict.soleObserver && !verdict.silentRouter && !outranked {
+		if lost && !verdict.soleObserver && !verdict.silentRouter && !outranked && !s.reachesNodeThatStays(vip) {
 			return vip
 		}
 	}

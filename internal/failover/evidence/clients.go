@@ -26,12 +26,14 @@ func (s *Service) ForClients(own *Own, suspected []netip.Prefix) (in clients.Sit
 	if !own.Act.Announcing() {
 		return in
 	}
+	in.Announcing = true
 	for _, vip := range s.view.VIPs() {
 		loss, lost := s.lossOf(vip)
 		if own.Handover.IsBackup() { // A backup route also draws the clients of the ports that worked.
 			loss.Ports = nil
 		}
 		loss.Filter = s.lossVerdicts[vip].knownFilter
+		loss.FilterCameWithService = s.lossVerdicts[vip].filterIsInherited
 		untested := own.SteppedDown && s.LacksObserver(vip)
 		if lost || slices.Contains(suspected, vip) || s.hasStalled(vip) || untested {
 			in.Losses = append(in.Losses, loss)
@@ -43,23 +45,12 @@ func (s *Service) ForClients(own *Own, suspected []netip.Prefix) (in clients.Sit
 	j := judge{s, own}
 	in.Suspected = suspected
 	in.Settled = s.view.Elapsed(own.ExportedSince, s.settleTime())
-	in.Searching = s.anyAttemptFailed()
-	in.TerminalsMoved = !own.SteppedDown && s.onlyNewConnectionsFailed()
+	in.SteppedDown = own.SteppedDown
+	in.NewConnectionsFailed = !own.SteppedDown && s.onlyNewConnectionsFailed()
 	in.WasFiltered = s.wasFiltered()
 	in.SharesFlows = j.sharesFlows() && j.drawsFlows()
-	in.BesideBackup = s.anyPeerBacksUp()
-	in.ClosedEverywhere = s.closedEverywhere()
+	in.Standbys = s.describeStandbys()
 	return in
-}
-
-// anyPeerBacksUp reports that a peer has exported a backup route.
-func (s *Service) anyPeerBacksUp() bool {
-	for peer := range s.view.Node.LivePeers {
-		if state := peer.Service(s.view.Name); state.IsExported() && state.Handover == cluster.HandoverBackup {
-			return true
-		}
-	}
-	return false
 }
 
 // onlyNewConnectionsFailed reports that some peer's attempt has failed in the first round of this outage, and every such attempt for

@@ -6,7 +6,6 @@ import (
 
 	"rhid/cluster"
 	"rhid/internal/failover/timing"
-	"rhid/services"
 )
 
 // Service probes cannot compare the nodes when a port is closed beside an open one, or when a SYN proxy answers
@@ -110,21 +109,4 @@ func (s *Service) anyPortReport(match func(cluster.Path) bool) bool {
 		}
 	}
 	return false
-}
-
-// closedEverywhere returns the ports without a listener on any peer that could take over.
-func (s *Service) closedEverywhere() (ports []uint16) {
-	first := true
-	for peer := range s.view.Node.LivePeers {
-		state := peer.Service(s.view.Name)
-		if !isFit(&state.State) && state.Code != services.CodeNoListener {
-			continue
-		}
-		if first {
-			ports = slices.Clone(state.NoListener)
-			first = false
-		}
-		ports = slices.DeleteFunc(ports, func(port uint16) bool { return !slices.Contains(state.NoListener, port) })
-	}
-	return ports
 }

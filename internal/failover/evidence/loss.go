@@ -31,7 +31,8 @@ type lossVerdict struct {
 	filtered     bool // The loss is lasting, and stronger evidence says that the VIP works.
 
 	// This is what some node has put down to a filter since the probes last passed. It outlasts a move.
-	knownFilter clients.Filter
+	knownFilter       clients.Filter
+	filterIsInherited bool // That filter was known before this node began to announce.
 	// These peers' service probes have passed at this node since it began to announce, and were not put down to a filter afterwards.
 	admitted []string
 

@@ -152,7 +152,7 @@ func (s *Service) Update(own *Own) Summary {
 	s.view.TrackSince(&s.UnreachableSince, s.countLosses()) // 4
 	for _, vip := range s.view.VIPs() {
 		s.lossVerdicts[vip].filtered = j.isFiltered(vip) // 5
-		s.rememberFilter(vip)
+		j.rememberFilter(vip)
 		j.rememberAdmitted(vip)
 	}
 

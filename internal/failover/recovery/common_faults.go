@@ -34,7 +34,7 @@ type partialFailure struct {
 
 // trackLoss records when the loss of probes ends in which this node has failed. Any later loss is another incident.
 func (t *transition) trackLoss() {
-	remembersFailure := t.SteppedDown() || !t.partial.seenAt.IsZero()
+	remembersFailure := t.SteppedDown() || t.AwaitsProbes || !t.partial.seenAt.IsZero()
 	// While there is no route, no probe counts as lost. An idle node gets no evidence unless some are.
 	passing := !t.in.ProbesLost && (t.in.Works || t.Idle())
 	t.clock.TrackSince(&t.seen.passingSince, remembersFailure && passing)
@@ -118,13 +118,32 @@ func (t *transition) hasEndedAtFollower() bool {
 	}
 	f := &t.follower
 	probesReturned := f.losesProbes && !t.seen.lossWasRefuted && t.probesPass()
-	wereStrangers := t.Attempt.OnlyNewConnections && t.seen.lossWasRefuted && f.dropsStrangers
-	if !f.steppedDown && !probesReturned && !wereStrangers {
+	if !f.steppedDown && !probesReturned && !t.failedForFilter() {
 		return false
 	}
 	peer, _ := t.findPeer(t.isFollower)
 	wait := t.in.LossTime + time.Duration(t.in.Place)*timing.HoldDownStagger
 	return peer.Fit && t.clock.Elapsed(t.seen.worksSince, wait)
+}
+
+// failedForFilter reports that only new connections failed here, and that some fail at the follower too, beside others that it serves.
+func (t *transition) failedForFilter() bool {
+	return t.Attempt.OnlyNewConnections && t.seen.lossWasRefuted && t.follower.dropsStrangers
+}
+
+// trackFailbackBehindFilter decides when the service may fail back to a node that it has left because of a filter against probes.
+//
+// The node is fit again, but nothing has shown that its own filter admits the clients. Its hold-down therefore begins only when
+// the probes pass again. It takes over at once if it is needed, or if an operator asks.
+//
+// Without this rule, a monitor that a new allow list locks out would move the service there and back, and reset the terminals twice.
+//
+// Script: strangers-at-new-filter.
+func (t *transition) trackFailbackBehindFilter() {
+	if t.AwaitsProbes && (t.probesPass() || t.in.Role == Active) {
+		t.AwaitsProbes = false
+		t.action.HoldDown = t.in.Role != Active
+	}
 }
 
 // trackPartialFailure renews the memory of a partial failure while it recurs, and drops it when the evidence has changed.

@@ -34,6 +34,8 @@ type Machine struct {
 	// Serves means that this node has stepped down only for the sake of another site.
 	// Its own clients are served, so they need an ordinary handover.
 	Serves bool
+	// AwaitsProbes means that this node's step-down has ended because of a filter against probes; see trackFailbackBehindFilter.
+	AwaitsProbes bool
 
 	backupDidHarm bool // This node's backup route made things worse in this outage.
 

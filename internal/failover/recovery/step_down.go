@@ -108,7 +108,7 @@ func (t *transition) endOutage() {
 func (t *transition) forgetFailure() {
 	t.action.HoldDown = t.SteppedDown()
 	partial := t.partial
-	t.Machine = Machine{}
+	t.Machine = Machine{AwaitsProbes: t.AwaitsProbes || t.failedForFilter()}
 	if partial.isEverywhere {
 		t.partial = partial
 	}

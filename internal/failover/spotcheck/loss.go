@@ -69,6 +69,9 @@ func (l *loss) record(r *clientwatch.Report, counts *clientwatch.PortReport) {
 // isRefuted reports that clients have worked in spite of the loss, so that it is a filter against probes.
 func (l *loss) isRefuted() bool { return l != nil && (l.connected || l.working) }
 
+// hasConnected reports that a new connection has completed in spite of the loss.
+func (l *loss) hasConnected() bool { return l != nil && l.connected }
+
 // hadConnections reports that a port had established connections when the loss began.
 func (l *loss) hadConnections(port clientwatch.Port) bool { return l != nil && l.before[port].All > 0 }
 

@@ -203,9 +203,10 @@ func (p *port) judge(clock *timing.Clock, l *loss) cluster.ClientVerdict {
 
 // hasFailed reports that clients come and none is served. The finding stands until one is, or until they stop coming.
 //
-// Failed attempts may be a stranger's. So they do not count beside established connections, or behind a filter against probes,
-// unless a steady stream of successes has turned into one of failures. If the host answers the SYNs, they may also be a flood,
-// and a client must have retransmitted. A service that lists no port is never found failing: any port may be closed on purpose.
+// Failed attempts may be a stranger's. So they do not count once a new connection has completed in spite of lost probes, or beside
+// established connections at a port that has lost none, unless a steady stream of successes has turned into one of failures.
+// If the host answers the SYNs, they may also be a flood, and a client must have retransmitted.
+// A service that lists no port is never found failing: any port may be closed on purpose.
 func (p *port) hasFailed(clock *timing.Clock, l *loss) bool {
 	if p.gap.Port.Number == 0 {
 		return false
@@ -217,8 +218,12 @@ func (p *port) hasFailed(clock *timing.Clock, l *loss) bool {
 	now := clock.Now
 	connectionsFail := p.stalls.span() >= minFailureSpan && now.Sub(p.stalls.last) <= failurePause
 	attemptsFail := p.dropped.isLasting(now) || (p.unfinished.isLasting(now) && p.unfinished.repeated)
-	isFiltered := p.gap.ProbesLost && !p.gap.Port.UDP && (l.isRefuted() || p.gap.Watched == cluster.ClientsUnknown)
-	mayBeStrangers := p.hasConnections || isFiltered
+	mayBeStrangers := p.hasConnections
+	if p.gap.ProbesLost && !p.gap.Port.UDP {
+		// The failover rules judge the attempts that the host drops, and know when to wait for the clients of a new active node.
+		awaitsClients := p.gap.Watched == cluster.ClientsUnknown && p.dropped.run.count > 0
+		mayBeStrangers = l.hasConnected() || awaitsClients
+	}
 	suspect := connectionsFail || (attemptsFail && !mayBeStrangers) || p.failsBesideConnections(now)
 	return suspect && clock.Elapsed(timing.Latest(p.watchedSince, p.completed.last), clientPause)
 }

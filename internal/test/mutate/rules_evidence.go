@@ -2,7 +2,7 @@ package main
 
 // evidenceRules are the rules of the packages observed and evidence, and those of clients about strangers.
 var evidenceRules = []rule{
-	{"strangers-behind-filter", "clients/verdicts.go", "w.discountStrangers(v, key, now)", "!OFF && $"},
+	{"strangers-behind-filter", "clients/verdicts.go", "!w.failuresConfirmLoss(v, key, now)", "!OFF && $"},
 	{"new-loss-behind-filter", "clients/loss.go", "!hasWorked && failedAt.After(since)", "!OFF && $"},
 	{"stream-stops-behind-filter", "clients/stream.go", "justEnded && failedAtOnce", "!OFF && $"},
 

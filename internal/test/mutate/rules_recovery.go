@@ -3,12 +3,14 @@ package main
 // recoveryRules are the rules of the packages clients, recovery and takeover.
 var recoveryRules = []rule{
 	{"clients-outrank-probes", "clients/decide.go", "d.Proven = true", "$; if OFF { d.Stays, d.Serves, d.Proven = false, false, false }"},
-	{"new-connections-fail", "clients/facts.go", "f.failedAttempts.add(now, r.Ignored)", "if !OFF { $ }"},
+	{"new-connections-fail", "clients/facts.go", "f.failedAttempts.add(now, ignored)", "if !OFF { $ }"},
 	{"first-ignored-client-decides", "clients/facts.go", "!w.hasWorked", "!OFF && $"},
 	{"ecmp-member-fails", "clients/announcers.go", "e.Verdict == cluster.ClientsCutOff && in.SharesFlows", "!OFF && $"},
 	{"full-proxy", "clients/verdicts.go", "f.failedAttempts.proven && f.wasFull(now, lossTime)", "!OFF && $"},
 	{"quiet-terminals", "clients/decide.go", "w.staysWhileQuiet(in)", "!OFF && $"},
-	{"closed-everywhere", "clients/listeners.go", "slices.Contains(in.ClosedEverywhere, e.Port)", "!OFF && $"},
+	{"closed-everywhere", "clients/futile_moves.go", "slices.Contains(in.Standbys.NoneListens, e.Port)", "!OFF && $"},
+	{"dropped-everywhere", "clients/futile_moves.go", "slices.Contains(in.Standbys.NoneAccepts, port)", "!OFF && $"},
+	{"monitor-polls-closed-port", "clients/futile_moves.go", "p.loss.cameWithService && w.hasWorked", "!OFF && $"},
 	{"router-drops-port", "clients/verdicts.go", "p.seen.arrivals.isCutOff(began, now, lossTime)", "!OFF && $"},
 	{"router-drops-probes", "clients/probe_filter.go", "a.withoutProbes", "!OFF && $"},
 	{"backup-stagger", "recovery/turns.go", "t.seen.ahead = in.Ahead", "if OFF { in.Ahead = 0 }; $"},

@@ -1,0 +1,80 @@
+package evidence
+
+import (
+	"net/netip"
+	"slices"
+
+	"rhid/cluster"
+	"rhid/internal/failover/clients"
+	"rhid/internal/failover/readiness"
+	"rhid/services"
+)
+
+// This file tells package clients whether another node would serve a port that fails here. It reads the
+// listeners and the standby probes that the peers gossip.
+//
+// Capability: clients.
+
+// describeStandbys sums up the ports of the nodes that could take over.
+func (s *Service) describeStandbys() (known clients.Standbys) {
+	successors, areFit := s.possibleSuccessors()
+	if len(successors) == 0 {
+		return known
+	}
+	for _, port := range readiness.PortsOf(s.view.Model.Conf) {
+		var closed, dropping int
+		for i := range successors {
+			state := &successors[i]
+			finding := state.Readiness.Of(port).Finding
+			switch {
+			case !port.UDP && slices.Contains(state.NoListener, port.Port):
+				closed++
+			case finding == cluster.StandbyDrops, finding == cluster.StandbyNoListener:
+				dropping++
+			case finding == cluster.StandbyAccepts && isFit(&state.State):
+				known.OneAccepts = append(known.OneAccepts, port)
+			}
+		}
+		if closed == len(successors) && areFit {
+			known.NoneListens = append(known.NoneListens, port.Port)
+		}
+		if closed+dropping == len(successors) {
+			known.NoneAccepts = append(known.NoneAccepts, port)
+		}
+	}
+	return known
+}
+
+// possibleSuccessors returns the states of the peers that would be tried if this node stepped down: the fit ones, or else
+// those that have stepped down themselves. A peer that lacks only a listener counts as fit.
+func (s *Service) possibleSuccessors() (states []cluster.ServiceState, areFit bool) {
+	var fit, steppedDown []cluster.ServiceState
+	for peer := range s.view.Node.LivePeers {
+		switch state := peer.Service(s.view.Name); {
+		case isFit(&state.State), state.Code == services.CodeNoListener:
+			fit = append(fit, state)
+		case state.Code == services.CodeSteppedDown:
+			steppedDown = append(steppedDown, state)
+		}
+	}
+	if fit == nil {
+		return steppedDown, false
+	}
+	return fit, true
+}
+
+// reachesNodeThatStays decides whether a standby leaves a failing port to the active node, and offers no backup route.
+//
+// It does if its path probes arrive at a node whose clients fail although it listens, and that has not stepped down. That node has
+// found that a move would not help, and will step down by itself when that changes.
+//
+// Without this rule, a backup route would reset the terminals of its site although it drops new connections too.
+//
+// Script: dropped-everywhere.
+func (s *Service) reachesNodeThatStays(vip netip.Prefix) bool {
+	return slices.ContainsFunc(s.path(vip).Nodes, func(node string) bool {
+		state := s.view.PeerState(node)
+		isUnjudged := state.Handover == cluster.HandoverNone && isFit(&state.State) && !state.LastAttempt().Tried
+		return isUnjudged && len(state.NoListener) == 0 && countPorts(state.Clients, vip, cluster.ClientsFailing) > 0
+	})
+}
