@@ -35,6 +35,8 @@ type design struct {
 	notified    bool        // The pair sends its notifications to a receiver; see pair.pages.
 	maxconn     int         // HAProxy's; default 4000
 	synProxy    func(*pair) // installs one before rhid starts
+
+	noStandbyProbes bool
 }
 
 // pair is a running lab. Unless both are active, lb1 is the active node and lb2 its standby.
@@ -110,6 +112,9 @@ func (p *pair) configure() {
 	before, after, found := strings.Cut(p.lb1.Must("cat", "/tmp/rhid.yaml"), service)
 	if !found {
 		p.t.Fatalf("rhid init wrote no service web:\n%s", before)
+	}
+	if p.noStandbyProbes {
+		before = strings.Replace(before, "standby_probes: true", "standby_probes: false", 1)
 	}
 	config := before + service
 	for _, key := range keys {

@@ -77,6 +77,9 @@ func TestStrangersBehindAFilterMoveNothing(t *testing.T) {
 		wantUnharmed := p.unharmedTerminals(p.busyTerminals(firstPort))
 		v.refuse(p)
 		p.awaitAlarm(control.AlarmProbesFiltered)
+		for _, address := range []string{firstPort, secondPort} { // One new connection shows that the filter admits the clients.
+			p.client.StartTerminals(address, lab.TerminalOptions{Held: 1})
+		}
 		defer p.startStranger()()
 		p.wantOnlyTheFilterReported(harmlessWindow)
 
