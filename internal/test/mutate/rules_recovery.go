@@ -4,7 +4,7 @@ package main
 var recoveryRules = []rule{
 	{"clients-outrank-probes", "clients/decide.go", "d.Proven = true", "$; if OFF { d.Stays, d.Serves, d.Proven = false, false, false }"},
 	{"new-connections-fail", "clients/facts.go", "f.failedAttempts.add(now, ignored)", "if !OFF { $ }"},
-	{"first-ignored-client-decides", "clients/facts.go", "!w.hasWorked", "!OFF && $"},
+	{"first-ignored-client-decides", "clients/facts.go", "ignored && !w.hasWorked", "!OFF && $"},
 	{"ecmp-member-fails", "clients/announcers.go", "e.Verdict == cluster.ClientsCutOff && in.SharesFlows", "!OFF && $"},
 	{"full-proxy", "clients/verdicts.go", "f.failedAttempts.proven && f.wasFull(now, lossTime)", "!OFF && $"},
 	{"quiet-terminals", "clients/decide.go", "w.staysWhileQuiet(in)", "!OFF && $"},
