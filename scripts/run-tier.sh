@@ -65,6 +65,8 @@ if [[ " ${pkgs[*]} " == *' ./packaging '* ]]; then # its tests find the builds i
 	target=package
 	! grep -qx TestPackages <<<"$tests" || target=packages
 	"${MAKE:-make}" --no-print-directory $target BIN=bin/prebuilt DIST=bin/prebuilt >/dev/null 2>&1 || true
+	! grep -qx TestSignedRelease <<<"$tests" || "${GO:-go}" tool -modfile=tools/sbom/go.mod -n cyclonedx-gomod >/dev/null
+	! grep -qx TestMakeVuln <<<"$tests" || "${GO:-go}" tool -modfile=tools/vuln/go.mod -n govulncheck >/dev/null
 fi
 
 pattern=$(sed 's|/|$/^|g; s|.*|^&$|' <<<"$tests" | paste -sd'|')
