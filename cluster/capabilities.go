@@ -41,6 +41,9 @@ const CapabilityJournalPush = "journal-push"
 // CapabilityGroupWait means that the node's election honours services.State.JustFailed and Recovering.
 const CapabilityGroupWait = "group-wait"
 
+// CapabilityStandbyOrder means that the node's election honours services.State.Blocked and Restarted.
+const CapabilityStandbyOrder = "standby-order"
+
 const maxCapabilities = 256
 
 // Capabilities returns this version's capabilities, for State.Capabilities. The names are part of the
@@ -49,7 +52,7 @@ func Capabilities() []string {
 	return []string{
 		CapabilityNodeTag, CapabilityStateDeltas, CapabilityAlarms, CapabilityTrafficShift, CapabilityKeepConnections,
 		CapabilityGroups, CapabilityDrills, CapabilityForgetPaths, CapabilityServiceProbes, CapabilityDNSLatency, CapabilityJournalPush,
-		CapabilityGroupWait, CapabilityDNSAliases,
+		CapabilityGroupWait, CapabilityDNSAliases, CapabilityStandbyOrder,
 	}
 }
 

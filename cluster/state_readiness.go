@@ -11,7 +11,7 @@ import (
 const CapabilityStandbyProbes = "standby-probes"
 
 // Readiness is what standby probes have shown about the sender's own host: whether it would accept a service's
-// clients. An active node has one too, for comparison. No election reads it, and release 0.5.0 ignores it.
+// clients. An active node has one too, for comparison. The election reads only services.State.Blocked.
 type Readiness struct {
 	// Ports has an entry for each VIP and port, or a single one without a VIP if they are all alike.
 	Ports []PortTest `json:"ports"`
@@ -34,6 +34,8 @@ type PortTest struct {
 	Finding StandbyFinding `json:"finding"`
 	// Blocked is the sender's verdict that the finding is a fault which clients would meet too.
 	Blocked bool `json:"blocked,omitempty"`
+	// ClientsFailed means that the verdict Blocked rests on clients that have failed at another node.
+	ClientsFailed bool `json:"clients_failed,omitempty"`
 }
 
 // StandbyFinding is what became of a standby probe. Each value but these three names a reason why the port is untested.

@@ -23,6 +23,7 @@ func (d *decider) candidates(s Service, o overrides) []Candidate {
 			atCapacity: i > 0 && node.Capacity > 0 && d.load[name] >= node.Capacity,
 		}
 		c.applyFailureDetection(view)
+		c.demoteIfBlocked()
 	}
 	holdDownSuperseded(&s, out)
 	for i := range out {

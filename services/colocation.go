@@ -221,4 +221,4 @@ func (e *siteElection) explain(service string, candidates []Candidate) {
 }
 
 // inHoldDown reports that the node will become Ready by itself.
-func (c Candidate) inHoldDown() bool { return c.Fitness == Trial && c.state.Soon }
+func (c Candidate) inHoldDown() bool { return c.Fitness == Trial && c.state.Soon && !c.comesLast }

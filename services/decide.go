@@ -60,6 +60,7 @@ func (d *decider) decideService(s Service) Decision {
 	groups := electionGroups(s, candidates)
 	served := bestFitness(candidates) >= Trial
 	for _, group := range groups {
+		preferRestartedNodes(&s, group)
 		out.Wanted += d.electWithShift(s, o, group, served, &out)
 	}
 	if p := out.Placement; p != nil {
@@ -238,6 +239,7 @@ func compareCandidates(a, b Candidate) int {
 		cmp.Compare(b.Fitness, a.Fitness),             // the fitter node
 		trueFirst(!a.lacksRouter(), !b.lacksRouter()), // of two Stuck nodes, the one that has a router
 		trueFirst(!a.stopping, !b.stopping),           // of two Drained nodes, the one that keeps running
+		trueFirst(!a.comesLast, !b.comesLast),         // a node that is not known to be blocked
 		trueFirst(a.incumbent, b.incumbent),           // the active node, where a move would gain nothing
 		earlierTerm,                                   // of two such nodes, the one that was active first
 		cmp.Compare(b.preference, a.preference),       // the higher preference

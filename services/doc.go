@@ -40,7 +40,8 @@
 //
 //   - Ready: healthy and eligible.
 //   - Trial: in hold-down after recovering or flapping; or degraded, under
-//     maintenance or overloaded; or a link with effect standby is down.
+//     maintenance or overloaded; or a link with effect standby is down. A standby
+//     that is known to be blocked is Trial too, and comes after all the others.
 //   - Drained: an operator drained the node, its site or the service on it; the
 //     daemon is stopping; or the node was removed from the order.
 //   - Stuck: healthy but unable to advertise. It has fewer sessions than
@@ -118,5 +119,6 @@
 // healthy, it is Ready at once, so a cold start is not delayed. Hold-down also ends
 // when the node is the best announcer while settled with its peers, and resumes if
 // an earlier active node turns out to have been only partitioned. It never stops a
-// node from serving when there is no better one.
+// node from serving when there is no better one. If the active node is drained or
+// stops, a node that has only restarted counts as Ready (standbys.go).
 package services

@@ -59,6 +59,10 @@ type State struct {
 	JustFailed bool `json:"just_failed,omitempty"` // it was active when a fault struck, and other nodes may be about to find the same fault
 	Recovering bool `json:"recovering,omitempty"`  // it had a fault within the fail-back delay, or is damped
 
+	// Blocked and Restarted are set only while every live node's election honours them.
+	Blocked   bool `json:"blocked,omitempty"`   // it is a standby, and standby probes show that it would not accept clients
+	Restarted bool `json:"restarted,omitempty"` // it is in its first hold-down, which ends by itself, and has had no fault
+
 	Tentative     bool   `json:"tentative,omitempty"`       // elected, but at a worse rank while a silent node may still serve
 	FailedPartly  bool   `json:"failed_partly,omitempty"`   // it has stepped down, but some of its VIPs worked
 	Takeover      uint32 `json:"takeover,omitempty"`        // the level of its takeover attributes; 0 without them
@@ -133,6 +137,7 @@ type Candidate struct {
 	restarted     bool   // its daemon started within the settle timeout
 	takesBack     bool   // it undoes a move that has failed
 	atCapacity    bool   // it has no capacity left for this service
+	comesLast     bool   // it is blocked, so it loses against a node of equal fitness
 	incumbent     bool   // it is active, and wins against a node of equal fitness
 }
 

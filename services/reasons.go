@@ -45,6 +45,8 @@ const (
 	CodeSteppedDown Code = "stepped-down" // no node reached the service there, so it is only a last resort
 	CodeMoveUndone  Code = "move-undone"  // it has taken the service back from a successor that stepped down
 	CodeNoListener  Code = "no-listener"  // nothing listens on one of the service's ports, so it is only a last resort
+
+	CodeBlocked Code = "standby-blocked" // standby probes show that it would not accept clients, so the other standbys come first
 )
 
 // remedies describe what would clear a condition.
@@ -71,6 +73,7 @@ var remedies = map[Code]string{
 	CodeSteppedDown: "you run rhid failback, standby probes pass its firewall again, " +
 		"or its listener, health check, router session or link recovers",
 	CodeNoListener:  "a program listens on the port",
+	CodeBlocked:     "a standby probe passes its firewall, and a program listens on the port",
 	CodeNoRouter:    "a router session is re-established",
 	CodeNotExported: "its route is advertised, or the next retry is due",
 	CodeNotTaken:    "the routers accept its route on the next retry",

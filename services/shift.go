@@ -186,7 +186,7 @@ func (c Candidate) isActive() bool { return c.Holds && c.state.Rank == 0 }
 
 // takesShare reports that the node is healthy. A hold-down is no obstacle: a shift is a way to test a recovered node.
 func (c Candidate) takesShare() bool {
-	heldDown := c.Fitness == Trial && c.state.heldDown()
+	heldDown := c.Fitness == Trial && c.state.heldDown() && !c.comesLast
 	return c.Alive && (c.Fitness == Ready || heldDown)
 }
 

@@ -26,7 +26,26 @@ func (s *service) mayBackUp() bool {
 	node := s.view.Node
 	member := node.Settled() && !s.contact.listens && !node.Stopping && !node.LacksQuorum()
 	able := evidence.MayExport(&s.state) || s.state.Code == services.CodeNoListener
-	return member && able && s.listenersAllowBackup()
+	return member && able && s.listenersAllowBackup() && !s.leavesFailoverToPeer()
+}
+
+// leavesFailoverToPeer reports that this standby is blocked, and that a fit peer is about to replace the active node.
+// A backup route would put this node first again.
+func (s *service) leavesFailoverToPeer() (hasSuccessor bool) {
+	if !s.blocked {
+		return false
+	}
+	for peer := range s.view.Node.LivePeers {
+		state := peer.Service(s.view.Name)
+		if !s.view.SameScope(peer) || state.Fitness < services.Trial || state.Blocked {
+			continue
+		}
+		if state.Announcing {
+			return false
+		}
+		hasSuccessor = hasSuccessor || !s.plan.Candidate(peer.Name).IsDrained()
+	}
+	return hasSuccessor
 }
 
 // withdrawsFailedBackup decides whether a node that is not elected withdraws its route without a handover.

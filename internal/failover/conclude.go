@@ -103,6 +103,7 @@ func (e *Engine) carryOut(s *service, old *services.Decision, views map[string]s
 	if s.electionMayEndHoldDown(e.drills.Affects(s.view.Name)) {
 		s.fitness.EndHoldDownIfBest(plan)
 	}
+	s.fitness.AwaitEarlierNode(plan)
 	s.export.TrackRefusal(plan.Verdict, s.state.Code == services.CodeFailback)
 	if e.opts.PathProbes {
 		e.updateProbes(s)

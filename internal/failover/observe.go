@@ -55,7 +55,8 @@ func (s *service) observe(shared *surroundings) {
 	s.yieldIfSuperseded()
 	s.endHoldDownIfServing()
 
-	// 7. Ask the clients about lost probes, and conclude whether to step down or to try a backup route.
+	// 7. Judge the standby probes, ask the clients about lost probes, and conclude whether to step down or to try a backup route.
+	s.updateBlocked()
 	s.advanceRecovery(asked, shared)
 
 	// 8. Take the service back if the successor has stepped down.
@@ -94,7 +95,7 @@ func (s *service) applyCommands() override.Requests {
 		asked.Failback = false
 	}
 	// If the tracker cannot approve a fail-back yet, the request stays open until this node is healthy.
-	if asked.Failback && s.fitness.Tracker.ApproveFailback() {
+	if asked.Failback && s.fitness.ApproveFailback() {
 		s.applied.FailbackDone(asked)
 		s.colocation.forgetFaults()
 		s.export.Retry(s.view.Node.Self())
@@ -123,6 +124,7 @@ func (s *service) updateFitness(network evidence.Summary, shared *surroundings) 
 		Yields:           s.attempts.Yields,
 		GroupLeft:        s.groupHasLeft(shared.memberDown),
 		NoListener:       s.missingListener(),
+		Blocked:          s.blocked,
 		GivesWay:         s.givesWayToLastResort(),
 		Listens:          s.contact.listens,
 		SharedRouterLoss: s.contact.absence.ongoing && s.sharesRouterLoss(),

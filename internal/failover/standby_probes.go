@@ -34,15 +34,24 @@ func (e *Engine) configureReadiness(s *service) {
 	s.readiness.Configure(ports)
 }
 
-// updateReadiness runs after the election. A repair therefore ends a step-down in the next evaluation.
-func (e *Engine) updateReadiness(s *service) {
-	in := readiness.Input{
+func (s *service) readinessInput() readiness.Input {
+	return readiness.Input{
 		Announcing:    s.act.Announcing(),
 		ChecksFail:    s.attempts.health == services.HealthDown,
 		SteppedDownAt: s.attempts.StepDown.At,
 	}
+}
+
+// updateBlocked runs before the election, so that a standby which has just been found blocked does not take over.
+// Beside an older release the verdict is only a warning, because the nodes would disagree about who is elected.
+func (s *service) updateBlocked() {
+	s.blocked = s.readiness.Judge(&s.view, s.readinessInput()) && s.view.Node.LivePeersHave(cluster.CapabilityStandbyOrder)
+}
+
+// updateReadiness runs after the election. A repair therefore ends a step-down in the next evaluation.
+func (e *Engine) updateReadiness(s *service) {
 	repairs := s.readiness.Repairs()
-	if s.readiness.Update(&s.view, in) {
+	if s.readiness.Update(&s.view, s.readinessInput()) {
 		e.effects.RetestStandby = true
 	}
 	if s.evidence.HasNewLoss() {

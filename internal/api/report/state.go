@@ -254,7 +254,7 @@ func roleOf(c *services.Candidate, active, announces, stopped bool) control.Role
 		return control.RoleDrained
 	case c.Fitness == services.Stuck && c.Reason.Code != services.CodeSettling:
 		return control.RoleFailed
-	case c.Fitness == services.Ready:
+	case c.Fitness == services.Ready, c.Reason.Code == services.CodeBlocked:
 		return control.RoleStandby
 	default:
 		return control.RoleHeldDown

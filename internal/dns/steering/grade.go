@@ -56,7 +56,7 @@ func (g *grader) grade(c *services.Candidate) grade {
 		return silent
 	case !c.Alive:
 		return absent
-	case c.Fitness == services.Ready, c.Fitness == services.Trial && takesClientsInHoldDown(&reported):
+	case isReady(c, &reported), c.Fitness == services.Trial && takesClientsInHoldDown(&reported):
 		return healthy
 	case c.Fitness == services.Trial:
 		return standby
@@ -67,6 +67,12 @@ func (g *grader) grade(c *services.Candidate) grade {
 	default:
 		return g.gradeUnfit(c)
 	}
+}
+
+// isReady reports that a node is Ready, or would be if it were not blocked. A blocked standby moves no DNS clients.
+func isReady(c *services.Candidate, reported *services.State) bool {
+	onlyBlocked := c.Fitness == services.Trial && c.IsBlocked() && reported.Fitness == services.Ready
+	return c.Fitness == services.Ready || onlyBlocked
 }
 
 // takesClientsInHoldDown reports whether a node in hold-down may still get DNS clients. That applies to an

@@ -121,3 +121,13 @@ func TestSiteHealthHasItsCausesInFields(t *testing.T) {
 		}
 	}
 }
+
+func TestBlockedStandbyMovesNoClients(t *testing.T) {
+	cfg, in := allWell(t)
+	standby := in.Views["b1"].Services["web"]
+	standby.Blocked = true
+	in.Views["b1"].Services["web"] = standby
+	if site := Plan(cfg, in, nil).Zones[0].Names[0].Sites["b"]; site.State != policy.Normal {
+		t.Errorf("the site of a blocked standby is %+v", site)
+	}
+}

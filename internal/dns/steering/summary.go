@@ -157,7 +157,7 @@ func (s *Summary) applyShift(d *services.Decision, views map[string]services.Vie
 	case from == to:
 	case !shift.Ramp:
 		s.move = move{clock: shift.Override.Clock, shift: &policy.Shift{From: from, To: to, Percent: shift.Percent}}
-	case !servedThroughout(d, to) && !views[shift.To].Services[d.Service].KeepsClients:
+	case !servedThroughout(d, to, views) && !views[shift.To].Services[d.Service].KeepsClients:
 		target.rampShed = services.AllTraffic - shift.Percent
 		s.sites[to] = target
 	}
@@ -165,9 +165,10 @@ func (s *Summary) applyShift(d *services.Decision, views map[string]services.Vie
 
 // servedThroughout reports that a ramp's site has a ready node that comes after the ramp's source in the order.
 // The service then left the site because of the order alone, and the site has kept its DNS clients.
-func servedThroughout(d *services.Decision, site string) bool {
+func servedThroughout(d *services.Decision, site string, views map[string]services.View) bool {
 	source := d.Candidate(d.Shift.From)
 	return slices.ContainsFunc(d.Candidates, func(c services.Candidate) bool {
-		return c.Site == site && c.Fitness == services.Ready && c.Place > source.Place
+		reported := views[c.Node].Services[d.Service]
+		return c.Site == site && isReady(&c, &reported) && c.Place > source.Place
 	})
 }

@@ -135,11 +135,11 @@ func (s *Service) standbysAhead(d *services.Decision, vip netip.Prefix) int {
 	return agreeing + min(lagging, 1)
 }
 
-// backupOrder is the takeover order, except that drained and stepped-down nodes come last. It ignores
+// backupOrder is the takeover order, except that drained, blocked and stepped-down nodes come last. It ignores
 // fitness, because the nodes of a site that is cut off lower theirs at different moments.
 func backupOrder(d *services.Decision) []services.Candidate {
 	place := func(c *services.Candidate) int {
-		if c.IsDrained() || c.Reason.Code == services.CodeSteppedDown {
+		if c.IsDrained() || c.IsBlocked() || c.Reason.Code == services.CodeSteppedDown {
 			return len(d.Candidates) + c.Place
 		}
 		return c.Place

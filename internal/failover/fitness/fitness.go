@@ -47,11 +47,17 @@ type Service struct {
 	impaired    bool      // see holdDownAfterImpairment
 	groupLeft   bool      // the value of Input.GroupLeft
 	noListener  bool      // the service had no listener
+	blocked     bool      // see trackBlock
 
 	// What the last Update concluded.
 	preempts   bool // this node announces beside a node that was active first
 	overloaded bool // only overload, or the hold-down after it, keeps this node from being Ready
+	wasReady   bool // the fitness was Ready
+	onlyYields bool // this node was Ready, and is in a hold-down that no failure of the service has caused
 
+	pastFirstHoldDown bool // this node has been Ready, or has had a fault, since it started
+
+	wait    returnWait
 	reload  failingReload
 	restart dns.Restart
 }
@@ -71,6 +77,7 @@ type Input struct {
 	SteppedDown      string // why this node has stepped down; empty if it has not
 	Yields           bool   // this node has stepped down, and makes way for another node's route
 	NoListener       services.Reason
+	Blocked          bool // standby probes show that this node would not accept clients
 	GivesWay         bool // this node is withdrawing to stop, and would still be elected before a last resort
 	Listens          bool // this node has been out of contact, and another node may serve
 	SharedRouterLoss bool // no candidate has a router
@@ -95,10 +102,12 @@ func (s *Service) Update(in *Input) services.State {
 	s.trackDemotions(in)
 	s.confirmEndedHoldDown(in)
 	s.holdDownAfterImpairment(in)
+	unblocked := s.trackBlock(in)
 	s.updateHoldDown(in)
 
 	state, holdDownEnd := s.Tracker.State(s.view.Now)
 	s.view.WakeAt(holdDownEnd)
+	waits := s.waitForEarlierNode(&state, in)
 
 	s.reload.apply(s.view, &state, in.Announcing)
 	if in.Demotion.Code != "" {
@@ -106,10 +115,24 @@ func (s *Service) Update(in *Input) services.State {
 	}
 	s.applyOverload(&state, in)
 	state.KeepsClients = s.restart.KeepsClients(s.dns, s.view, &state, in.Ramping)
+	s.keepDNSClients(&state, unblocked || waits)
 	applyLimits(&state, s.view.Node, in)
+	s.wasReady = state.Fitness == services.Ready
+	state.Blocked = s.blocked
+	state.Restarted = s.hasOnlyRestarted(&state, in)
 
 	awaitsFirstRouter := in.Export.NoRouter.Code != "" && !in.Export.HadRouter
 	state.Connecting = awaitsFirstRouter || in.Listens
 	state.Settling = state.Code == services.CodeFailback && !s.view.Node.Settled() && s.view.Node.Fresh()
 	return state
+}
+
+// keepDNSClients lets a Ready node's site keep its DNS clients through a hold-down that only keeps the VIP where it is.
+// yields says that such a hold-down applies.
+func (s *Service) keepDNSClients(state *services.State, yields bool) {
+	begins := yields && s.wasReady
+	s.onlyYields = state.Code == services.CodeFailback && (s.onlyYields || begins)
+	if s.onlyYields && s.dns.Lists(s.view.Name) {
+		state.KeepsClients = true
+	}
 }

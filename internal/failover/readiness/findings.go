@@ -47,6 +47,8 @@ func Describe(test cluster.PortTest) string {
 	switch {
 	case test.Finding == cluster.StandbyAccepts:
 		return "a standby probe passes its firewall, and a socket listens"
+	case test.ClientsFailed && test.Finding == cluster.StandbyDrops:
+		return "its firewall drops a standby probe, and clients have failed at that port of another node"
 	case test.Blocked && test.Finding == cluster.StandbyDrops:
 		return "its firewall drops a standby probe that the active node accepts"
 	case test.Blocked && test.Finding == cluster.StandbyNoListener:

@@ -1,5 +1,6 @@
 // Package readiness judges the findings of standby probes: whether this node would accept a service's clients if it
-// had to take over. The active node reads the findings before it steps down, and a repair can end a step-down.
+// had to take over. A blocked standby comes last in the election. The active node reads the findings before it steps down,
+// and a repair can end a step-down.
 package readiness
 
 import (
@@ -41,6 +42,16 @@ type port struct {
 	cluster.PortTest
 
 	differsSince time.Time // since when it has failed here, and not at the active node
+	wasBlocked   bool      // its firewall was blocked at the last test, and it has been impossible to test it since
+}
+
+// observe takes a new finding. The loss of the node that sends the standby probes is no repair: in a site of two
+// nodes, that node is the active one, and the verdict is needed just when it has failed.
+func (p *port) observe(finding cluster.StandbyFinding) {
+	dropped := p.wasBlocked || (p.Blocked && p.Finding == cluster.StandbyDrops)
+	*p = port{PortTest: cluster.PortTest{ServicePort: p.ServicePort, Finding: finding}}
+	p.Blocked = dropped && finding == cluster.StandbyDrops
+	p.wasBlocked = dropped && (finding == NoPeer || finding == Lost || finding == NoUplink)
 }
 
 // Input is what the other stages know about the service.
@@ -78,27 +89,39 @@ func (s *Service) Observe(findings Findings, began time.Time) (changed bool) {
 		}
 		s.testedAt = began
 		if finding != p.Finding {
-			*p = port{PortTest: cluster.PortTest{ServicePort: p.ServicePort, Finding: finding}}
+			p.observe(finding)
 			changed = true
 		}
 	}
 	return changed || s.stepDown.awaitsTest()
 }
 
-// Update renews the verdicts. It reports whether the ports should be tested at once, because this node has just stepped down.
-func (s *Service) Update(v *view.Service, in Input) (retest bool) {
-	if len(s.ports) == 0 {
-		return false
-	}
+// Judge renews the verdicts, and reports whether some port was blocked when it could last be tested.
+func (s *Service) Judge(v *view.Service, in Input) (blocked bool) {
 	for i := range s.ports {
 		p := &s.ports[i]
 		if in.ChecksFail && p.Finding == cluster.StandbyNoListener { // The finding would outlast the proxy's restart.
 			p.Finding = Pending
 		}
-		v.TrackSince(&p.differsSince, !in.Announcing && p.differsFromActiveNode(v))
+		differs := !in.Announcing && p.differsFromActiveNode(v)
+		v.TrackSince(&p.differsSince, differs)
 		// A change on every host, such as a new allow list, is seen by one of them first.
-		p.Blocked = v.Elapsed(p.differsSince, timing.StandbyComparison)
+		compared := v.Elapsed(p.differsSince, timing.StandbyComparison)
+		p.ClientsFailed = !compared && !in.Announcing && p.sharesFault(v)
+		p.Blocked = compared || p.ClientsFailed || (p.Blocked && differs)
+		p.wasBlocked = p.wasBlocked && !in.Announcing
+		blocked = blocked || p.Blocked || p.wasBlocked
 	}
+	return blocked
+}
+
+// Update renews and publishes the verdicts. It reports whether the ports should be tested at once, because this node has
+// just stepped down.
+func (s *Service) Update(v *view.Service, in Input) (retest bool) {
+	if len(s.ports) == 0 {
+		return false
+	}
+	s.Judge(v, in)
 	s.publish(&v.Clock)
 	return s.stepDown.follow(in.SteppedDownAt, s.testedAt, s.ports)
 }
@@ -122,7 +145,7 @@ func (s *Service) UrgentTests(clock *timing.Clock) (ports []cluster.ServicePort)
 // A standby probe has a node's source address, so an allow list may drop it and admit every client. A drop therefore
 // counts only once an active node accepts the same probe. A missing listener counts unless the active node does without one.
 func (p *port) differsFromActiveNode(v *view.Service) bool {
-	if p.Finding != cluster.StandbyDrops && p.Finding != cluster.StandbyNoListener {
+	if !fails(p.Finding) {
 		return false
 	}
 	failsAlike := false
@@ -138,9 +161,13 @@ func (p *port) differsFromActiveNode(v *view.Service) bool {
 }
 
 func (s *Service) publish(clock *timing.Clock) {
-	first := cluster.PortTest{Finding: s.ports[0].Finding, Blocked: s.ports[0].Blocked}
+	result := func(p port) cluster.PortTest {
+		p.ServicePort = cluster.ServicePort{}
+		return p.PortTest
+	}
+	first := result(s.ports[0])
 	next := &cluster.Readiness{Ports: []cluster.PortTest{first}}
-	if slices.ContainsFunc(s.ports, func(p port) bool { return p.Finding != first.Finding || p.Blocked != first.Blocked }) {
+	if slices.ContainsFunc(s.ports, func(p port) bool { return result(p) != first }) {
 		next.Ports = make([]cluster.PortTest, len(s.ports))
 		for i := range s.ports {
 			next.Ports[i] = s.ports[i].PortTest

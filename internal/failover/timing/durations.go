@@ -84,6 +84,8 @@ const (
 	// HoldDownStagger separates, by their places in the takeover order, the hold-downs that one event starts on several nodes.
 	// Each node may notice that event up to one probe interval, 250 ms, after another.
 	HoldDownStagger = 300 * time.Millisecond
+	// ReturnMargin, plus failback.delay, bounds a standby's wait for an earlier node. It lets that node restart first.
+	ReturnMargin = Restart + Ready
 	// RoundBackoff is the first wait before a node is tried again for a service that is unreachable at all of them.
 	RoundBackoff = 30 * time.Second
 	// MaxRoundBackoff is the limit up to which RoundBackoff doubles.

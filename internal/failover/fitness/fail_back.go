@@ -1,0 +1,185 @@
+package fitness
+
+import (
+	"slices"
+	"time"
+
+	"rhid/cluster"
+	"rhid/internal/failover/timing"
+	"rhid/services"
+)
+
+// This file has the rules that let a service reach its final node in one move.
+//
+// Capability: fitness.
+
+// returnWait is this standby's wait for an earlier node that is returning too.
+type returnWait struct {
+	node      string    // the node to wait for, as of the last election; empty if there is none
+	due       bool      // this node's own hold-down and damping are over
+	since     time.Time // since when only the wait has kept this node from being Ready
+	wasDamped bool      // flap damping has held this node down during the wait
+	waived    bool      // an operator has asked for the fail-back
+}
+
+// AwaitEarlierNode runs after an election. It finds the node that waitForEarlierNode waits for.
+func (s *Service) AwaitEarlierNode(plan *services.Decision) {
+	node := s.findReturningNode(plan)
+	if node != s.wait.node && s.wait.due {
+		s.view.Recheck()
+	}
+	s.wait.node = node
+}
+
+// ApproveFailback ends the hold-down, and any wait for another node, on an operator's request.
+// It reports whether this node is healthy enough for that.
+func (s *Service) ApproveFailback() bool {
+	s.wait.waived = s.Tracker.ApproveFailback()
+	return s.wait.waived
+}
+
+// waitForEarlierNode decides whether a standby leaves a fail-back to an earlier node that is returning too.
+//
+// A standby that could take a working service stays in hold-down while an earlier node of the takeover order is
+// restarting, or is in its own hold-down. The wait ends when that node is ready or fails again, and at the latest after
+// failback.delay plus ReturnMargin (40 s).
+//
+// Peers see an ordinary hold-down, so the rule also holds beside older releases. The result says that the node waits.
+//
+// Without this rule, a spare that boots before its main node would take the service for a few seconds, and every
+// terminal would be reset twice.
+//
+// Scripts: spare-boots-first, main-node-keeps-failing, ready-spare-awaits-main-node.
+func (s *Service) waitForEarlierNode(state *services.State, in *Input) bool {
+	w := &s.wait
+	hasNode := w.node != ""
+	w.due = state.Fitness == services.Ready
+	w.wasDamped = state.Code == services.CodeDamped || (w.wasDamped && hasNode)
+	w.waived = w.waived && w.due && hasNode
+	s.view.TrackSince(&w.since, w.due && hasNode && !w.waived && !in.Announcing)
+	if !s.view.Within(w.since, s.view.Model.Rules.Delay+timing.ReturnMargin) {
+		return false
+	}
+	why := "fail-back waits for " + w.node + ", which comes earlier and is returning too"
+	limit(state, services.Trial, services.CodeFailback, why)
+	state.Soon = true
+	return true
+}
+
+// findReturningNode returns an earlier node that would soon take the service from this standby, or "".
+func (s *Service) findReturningNode(plan *services.Decision) (node string) {
+	mode := s.view.Model.Rules.Failback
+	if mode == services.FailbackManual || mode == services.FailbackNever {
+		return ""
+	}
+	self := plan.Candidate(s.view.Node.Self())
+	justifiesWait := func(c services.Candidate) bool { return s.justifiesWait(&c, &self) }
+	if self.Chosen || self.Holds || !slices.ContainsFunc(plan.Candidates, justifiesWait) {
+		return ""
+	}
+	placesTaken := 0
+	for i := range plan.Candidates {
+		c := &plan.Candidates[i]
+		if !s.competes(c, &self) || !c.Precedes(self) {
+			continue
+		}
+		returning := s.isReturning(c)
+		if returning && node == "" {
+			node = c.Node
+		}
+		if returning || c.Chosen {
+			placesTaken++
+		}
+	}
+	if placesTaken < s.view.Model.Conf.AnnouncersN() { // Both nodes will announce.
+		return ""
+	}
+	return node
+}
+
+// justifiesWait reports that an elected node has a working service, which this standby would take from it.
+// A wait that has begun also lasts through a failover, or this node would compete with the node that takes over.
+func (s *Service) justifiesWait(c, self *services.Candidate) bool {
+	if !c.Chosen || !s.competes(c, self) {
+		return false
+	}
+	begun := s.wait.node != ""
+	if c.Precedes(*self) {
+		return begun
+	}
+	// In a cold start, the active node is only the one that came up first.
+	established := c.Holds && !s.view.PeerState(c.Node).Young
+	return c.Fitness == services.Ready && (begun || established)
+}
+
+// competes reports that a candidate is another node of this node's election.
+func (s *Service) competes(c, self *services.Candidate) bool {
+	return c.Node != self.Node && (s.view.Model.Conf.Scope != "site" || c.Site == self.Site)
+}
+
+// isReturning reports that a peer is expected to become Ready by itself. Flap damping lasts for many minutes,
+// so it counts only if this node was damped too.
+func (s *Service) isReturning(c *services.Candidate) bool {
+	peer := s.view.Node.Peer(c.Node)
+	if peer == nil || c.IsBlocked() {
+		return false
+	}
+	state := peer.Service(s.view.Name)
+	switch {
+	case peer.Liveness == cluster.Left:
+		return s.view.Within(peer.Since, timing.Restart)
+	case peer.Liveness != cluster.Alive:
+		return false
+	case state.Fitness == services.Trial:
+		return state.Soon && (state.Code != services.CodeDamped || s.wait.wasDamped)
+	case state.Code == services.CodeStopping:
+		return true
+	default: // Its proxy and its sessions may still be starting.
+		justCame := s.view.Within(timing.Latest(peer.Since, peer.Started), timing.Ready)
+		return state.Fitness == services.Unknown || (state.Fitness < services.Trial && justCame)
+	}
+}
+
+// hasOnlyRestarted decides whether a node in hold-down may get the service when the active node is drained or stops.
+//
+// It may in its first hold-down after a start, if that ends by itself and the node has had no fault. The election then
+// prefers it to the later standbys, provided that every running node has release 0.7.0 or later.
+//
+// Without this rule, a rolling upgrade would take the service through every node before it returns to the first.
+//
+// Script: rolling-upgrade.
+func (s *Service) hasOnlyRestarted(state *services.State, in *Input) bool {
+	hasFault := !s.Tracker.Starting() || s.impaired || s.blocked || in.SteppedDown != ""
+	s.pastFirstHoldDown = s.pastFirstHoldDown || s.wait.due || hasFault
+	heldDown := state.Code == services.CodeFailback && state.Soon
+	if s.pastFirstHoldDown || !heldDown || in.InDrill || !s.view.Node.Settled() {
+		return false
+	}
+	// EndHoldDownIfBest would not end the hold-down beside another site's DNS clients.
+	return s.view.Node.LivePeersHave(cluster.CapabilityStandbyOrder) && !s.dns.OtherSiteHasClients(s.view.Name, services.Ready, false)
+}
+
+// trackBlock decides what a blocked standby's place in the election is, and how it gets its usual place back.
+//
+// It comes after every other standby, provided that every running node has release 0.7.0 or later. If it would take
+// the service once it is repaired, the repair starts a hold-down. A node that announces is never blocked.
+//
+// The result says that a hold-down has started.
+//
+// Without this rule, a failover would first try a standby that is known to drop the clients, which costs a second move.
+//
+// Scripts: blocked-standby-comes-last, blocked-standby-is-last-resort.
+func (s *Service) trackBlock(in *Input) bool {
+	wasBlocked := s.blocked
+	s.blocked = in.Blocked && !in.Announcing
+	if !wasBlocked || s.blocked || in.Announcing {
+		return false
+	}
+	self := in.Plan.Candidate(s.view.Node.Self())
+	wouldReplace := func(c services.Candidate) bool { return c.Chosen && s.competes(&c, &self) && self.Precedes(c) }
+	if !slices.ContainsFunc(in.Plan.Candidates, wouldReplace) {
+		return false
+	}
+	s.StartSharedHoldDown()
+	return true
+}

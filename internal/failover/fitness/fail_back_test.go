@@ -1,0 +1,104 @@
+package fitness
+
+import (
+	"testing"
+	"time"
+
+	"rhid/cluster"
+	"rhid/internal/failover/timing"
+	"rhid/services"
+)
+
+func inHoldDown(code services.Code) cluster.ServiceState {
+	return cluster.ServiceState{State: services.State{Fitness: services.Trial, Reason: services.Reason{Code: code}, Soon: true}}
+}
+
+// evaluate runs an election between two updates, as the engine does.
+func (f *fixture) evaluate(in Input) services.State {
+	node := f.v.Node
+	state := f.Update(&in)
+	views := map[string]services.View{"self": {Alive: true, Services: map[string]services.State{f.v.Name: state}}}
+	for peer := range node.LivePeers {
+		views[peer.Name] = services.View{Alive: true, Services: map[string]services.State{f.v.Name: peer.Service(f.v.Name).State}}
+	}
+	electing := []services.Service{{Name: f.v.Name, Order: f.v.Model.Conf.Order, Announcers: 1}}
+	in.Plan = services.Decide(services.Inputs{Self: "self", Nodes: node.Model.Nodes, Services: electing, Views: views}).Decisions[0]
+	f.AwaitEarlierNode(&in.Plan)
+	return f.Update(&in)
+}
+
+// newSpare returns a node whose hold-down has just ended. The later node far is active, and near is the main node.
+func newSpare(t *testing.T, near cluster.ServiceState) *fixture {
+	t.Helper()
+	f := newFixture(t, "atm")
+	f.v.Model.Rules.Delay = holdDown
+	f.says("far", active(services.Ready))
+	f.says("near", near)
+	f.evaluate(Input{})
+	f.advance(holdDown)
+	return f
+}
+
+func TestSpareWaitsOnlyForANodeThatIsReturning(t *testing.T) {
+	blocked := inHoldDown(services.CodeFailback)
+	blocked.Blocked = true
+	failed := cluster.ServiceState{State: services.State{Fitness: services.Out}}
+	for name, tt := range map[string]struct {
+		near cluster.ServiceState
+		want services.Fitness
+	}{
+		"in hold-down": {inHoldDown(services.CodeFailback), services.Trial},
+		"starting":     {cluster.ServiceState{}, services.Trial},
+		"damped":       {inHoldDown(services.CodeDamped), services.Ready},
+		"blocked":      {blocked, services.Ready},
+		"failed":       {failed, services.Ready},
+	} {
+		expect(t, name, newSpare(t, tt.near).evaluate(Input{}).Fitness, tt.want)
+	}
+}
+
+func TestWaitForAnEarlierNodeEnds(t *testing.T) {
+	for name, end := range map[string]func(*fixture){
+		"at its limit":               func(f *fixture) { f.advance(time.Millisecond) },
+		"on an operator's request":   func(f *fixture) { f.ApproveFailback() },
+		"if the active node is weak": func(f *fixture) { f.says("far", active(services.Trial)) },
+	} {
+		f := newSpare(t, inHoldDown(services.CodeFailback))
+		f.evaluate(Input{})
+		f.advance(holdDown + timing.ReturnMargin - time.Millisecond)
+		expect(t, name+", before", f.evaluate(Input{}).Fitness, services.Trial)
+		end(f)
+		expect(t, name, f.evaluate(Input{}).Fitness, services.Ready)
+	}
+}
+
+func TestNodesThatAreDampedTogetherReturnInOrder(t *testing.T) {
+	f := newSpare(t, inHoldDown(services.CodeDamped))
+	f.Tracker.Penalise(f.v.Now)
+	f.Tracker.Penalise(f.v.Now)
+	expect(t, "code while it is damped", f.evaluate(Input{}).Code, services.CodeDamped)
+	f.advance(2 * time.Hour)
+	expect(t, "code after its own damping", f.evaluate(Input{}).Code, services.CodeFailback)
+}
+
+func TestRestartIsNotGossipedBesideAnOlderRelease(t *testing.T) {
+	f := newFixture(t, "atm")
+	f.says("far", active(services.Ready))
+	expect(t, "beside an older release", f.Update(&Input{}).Restarted, false)
+	f.v.Node.Peer("far").State.Capabilities = cluster.Capabilities()
+	expect(t, "beside this release", f.Update(&Input{}).Restarted, true)
+	f.observe(services.HealthDown, services.CodeCheckDown)
+	f.observe(services.HealthUp, services.CodeHealthy)
+	expect(t, "after a failure", f.Update(&Input{}).Restarted, false)
+}
+
+func TestRepairedStandbyKeepsItsDNSClients(t *testing.T) {
+	f := newFixture(t, "web")
+	f.update(Input{})
+	f.says("near", active(services.Ready))
+	plan := services.Decision{Candidates: []services.Candidate{{Node: "near", Place: 1, Chosen: true}, {Node: "self"}}}
+	f.update(Input{Blocked: true, Plan: plan})
+	state := f.Update(&Input{Plan: plan})
+	expect(t, "code after the repair", state.Code, services.CodeFailback)
+	expect(t, "keeps its clients", state.KeepsClients, true)
+}

@@ -1,0 +1,56 @@
+package readiness
+
+import (
+	"slices"
+
+	"rhid/cluster"
+	"rhid/internal/failover/view"
+	"rhid/services"
+)
+
+// This file finds a standby that has the fault at which the active node's clients are failing.
+//
+// Capability: fitness.
+
+// sharesFault decides whether a standby that drops a port is blocked at once, without a comparison with the active node.
+//
+// It is if clients fail at that port of the active node, or if a node with the same finding has stepped down. Another fit
+// node must be left that does not drop the port, and no active node may serve its clients in spite of the same finding.
+//
+// Without this rule, a wrong rule set that reaches a whole site would move the service to each of its nodes in turn.
+//
+// Script: site-shares-wrong-firewall.
+func (p *port) sharesFault(v *view.Service) bool {
+	if !fails(p.Finding) {
+		return false
+	}
+	var harmful, hasAlternative bool
+	for peer := range v.Node.LivePeers {
+		if !v.SameScope(peer) {
+			continue
+		}
+		state := peer.Service(v.Name)
+		finding := state.Readiness.Of(p.ServicePort).Finding
+		failsAlike := finding == p.Finding
+		switch {
+		case state.Announcing && slices.ContainsFunc(state.Clients, p.hasFailingClients):
+			harmful = true
+		case state.Code == services.CodeSteppedDown:
+			harmful = harmful || failsAlike
+		case state.Fitness < services.Trial:
+		case state.Announcing && failsAlike:
+			return false
+		case !fails(finding):
+			hasAlternative = true
+		}
+	}
+	return harmful && hasAlternative
+}
+
+func (p *port) hasFailingClients(e cluster.ClientEvidence) bool {
+	return e.Verdict == cluster.ClientsFailing && p.ServicePort == cluster.ServicePort{VIP: e.VIP, Port: e.Port, UDP: e.UDP}
+}
+
+func fails(finding cluster.StandbyFinding) bool {
+	return finding == cluster.StandbyDrops || finding == cluster.StandbyNoListener
+}

@@ -1,0 +1,59 @@
+package services
+
+import (
+	"cmp"
+	"slices"
+)
+
+// These rules choose among the standbys, so that a service does not have to move a second time. Neither moves a service by itself.
+
+// IsBlocked reports that the node is a standby which is known not to accept the service's clients.
+func (c Candidate) IsBlocked() bool { return c.state.Blocked && !c.state.Announcing }
+
+// Precedes reports that c wins against another candidate when both are healthy standbys with spare capacity.
+func (c Candidate) Precedes(other Candidate) bool {
+	return cmp.Or(cmp.Compare(other.preference, c.preference), cmp.Compare(c.Place, other.Place)) < 0
+}
+
+// demoteIfBlocked puts a blocked standby behind every other node that is at least Trial. It stays ahead of a node that
+// has stepped down, because an allow list may drop standby probes and still admit the clients.
+func (c *Candidate) demoteIfBlocked() {
+	if !c.IsBlocked() || c.Fitness < Trial {
+		return
+	}
+	c.comesLast = true
+	c.Fitness = Trial
+	c.Reason = Reason{CodeBlocked, "its last standby probe showed that it would not accept clients, so the other standbys come first"}
+}
+
+// preferRestartedNodes ends the hold-down of a node that has only restarted, if the active node is drained or stops.
+// The service has to move anyway, and a later standby would keep it only until that hold-down ends.
+// Without this, a rolling upgrade would take the service through every node.
+func preferRestartedNodes(s *Service, group []Candidate) {
+	if s.Announcers != 1 || !slices.ContainsFunc(group, Candidate.isLeaving) {
+		return
+	}
+	hasSuccessor := slices.ContainsFunc(group, func(c Candidate) bool {
+		return c.Holds && c.Fitness >= Trial && !c.hasOnlyRestarted()
+	})
+	if hasSuccessor {
+		return
+	}
+	for i := range group {
+		c := &group[i]
+		isLaterStandby := func(other Candidate) bool { return other.Fitness == Ready && c.Precedes(other) }
+		if c.hasOnlyRestarted() && slices.ContainsFunc(group, isLaterStandby) {
+			c.Fitness = Ready
+			c.Reason = Reason{CodeHealthy, "it has only restarted, and the service has to move anyway"}
+		}
+	}
+}
+
+// isLeaving reports that the node announces the service, and is giving it up on an operator's request.
+func (c Candidate) isLeaving() bool {
+	return c.Holds && c.Fitness == Drained && (c.drained || c.stopping)
+}
+
+func (c Candidate) hasOnlyRestarted() bool {
+	return c.state.Restarted && c.Fitness == Trial && !c.comesLast
+}
