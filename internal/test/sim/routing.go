@@ -24,6 +24,13 @@ func (r Route) drained() bool { return len(r.Attrs.Communities) > 0 }
 // link is one direction between two neighbours, each a host or a router.
 type link struct{ from, to string }
 
+// followedPath is a path, and the host that the routers' tables lead to from there.
+type followedPath struct {
+	path
+
+	to *Host
+}
+
 // VIP is an address of a service, and the path-vector protocol that routes it.
 type VIP struct {
 	Prefix  netip.Prefix
@@ -37,6 +44,7 @@ type VIP struct {
 	received  map[link]Route             // Adj-RIB-In
 	best      map[string]Route           // by router
 	nextHops  map[string][2]string       // by router and flow
+	followed  []followedPath             // where nextHops lead, until they or the links change
 	held      map[link]bool              // an update waits for the advertisement interval
 	pending   int                        // updates that routers have yet to receive
 	outranked map[*Host]time.Time        // since when its router reflects a much longer path than its own
@@ -103,6 +111,7 @@ func (v *VIP) routeChanged(change RouteChange) {
 
 // refresh applies a change in links, filters or announcements.
 func (v *VIP) refresh() {
+	v.followed = v.followed[:0]
 	for _, h := range v.w.Hosts {
 		v.advertise(link{h.Name, h.router}, false)
 	}
@@ -135,6 +144,7 @@ func (v *VIP) selectBest(router string) {
 	}
 	v.best[router] = best
 	v.nextHops[router] = [2]string{best.via, lastEqual.via}
+	v.followed = v.followed[:0]
 	for _, neighbour := range v.w.neighbours[router] {
 		v.advertise(link{router, neighbour}, false)
 	}
@@ -268,6 +278,18 @@ func (v *VIP) forward(router string, f flow) *Host {
 			return h
 		}
 	}
+	from := path{router, f}
+	for _, known := range v.followed {
+		if known.path == from {
+			return known.to
+		}
+	}
+	to := v.followNextHops(router, f)
+	v.followed = append(v.followed, followedPath{from, to})
+	return to
+}
+
+func (v *VIP) followNextHops(router string, f flow) *Host {
 	for range 3 {
 		next := v.nextHops[router][f]
 		if h := v.w.Host(next); h != nil {
