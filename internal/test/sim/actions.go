@@ -129,6 +129,8 @@ func (s *Script) act(verb string, a *action) {
 	case "fail":
 		check := a.oneOf(append(s.setup.services(), groupCheck))
 		each(a.hosts(), func(h *Host) { w.FailCheck(h, check, a.on) })
+	case "reload":
+		a.check(w.reloadUnchanged(a.hosts()))
 	case "reorder":
 		s.setup.Order = strings.ReplaceAll(a.next(), ",", ", ")
 		text, err := s.setup.configuration()

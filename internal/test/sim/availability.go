@@ -30,6 +30,8 @@ type clientAvailability struct {
 	served     time.Duration // how long it has been served since it last waited
 	avoidable  time.Duration // how long it has waited although other announcers would have served it
 	unobserved time.Duration // the part of avoidable that no node could observe
+	accepted   time.Duration // the part of avoidable that could be observed, and that the design accepts
+	droppedAt  uint64        // a bit for each of World.Hosts that has dropped only its new connections
 	converging time.Duration // not part of avoidable: the routers had updates on their way
 	recorded   []Finding     // the findings of this outage, without their details
 }
@@ -44,6 +46,9 @@ func (v *VIP) judgeAvailability() {
 		account := &c.availability
 		if h := account.lastServer; c.server == nil && h != nil && (v.w.Drained[v.Service] || !v.mayAnnounce(h)) {
 			account.lastServer = nil
+		}
+		if c.server == nil && c.isDroppedAsNew(c.arrival) {
+			account.droppedAt |= 1 << c.arrival.index
 		}
 		switch {
 		case c.server != nil:
@@ -88,14 +93,19 @@ func (c *client) charge() Excuse {
 	}
 	account.avoidable += sampleInterval
 	observable := w.observable(c)
+	accepted := observable && c.isWaitAccepted()
 	if !observable {
 		account.unobserved += sampleInterval
+	} else if accepted {
+		account.accepted += sampleInterval
 	}
 	c.checkBound(LateRecovery, w.outageBound(faults), faults)
 	c.checkBound(LastingOutage, max(lastingBound, w.SingleFaultBound), faults)
 	switch observed := account.avoidable - account.unobserved; {
 	case !observable:
 		return NotObserved
+	case accepted:
+		return DesignAccepts
 	case observed > w.SingleFaultBound && observed <= w.outageBound(faults):
 		return SeveralFaults
 	case observed > w.SingleFaultBound && faults > 2 && w.bubble == nil && c.vip.alarmedRecently():
@@ -126,6 +136,8 @@ func (c *client) checkBound(failure Failure, bound time.Duration, faults int) {
 		return
 	case account.avoidable-account.unobserved <= bound:
 		exception = Unobservable
+	case account.avoidable-account.unobserved-account.accepted <= bound:
+		exception = Accepted
 	case faults > 2 && w.bubble == nil && c.vip.alarmedRecently():
 		exception = Alarmed
 	}
@@ -142,7 +154,7 @@ func (w *World) outageBound(faults int) time.Duration {
 	case 1:
 		return w.SingleFaultBound
 	case 2:
-		return max(w.SingleFaultBound, doubleFaultBound)
+		return max(w.SingleFaultBound, doubleFaultBound+time.Duration(len(w.Hosts))*w.extraLossTime()) // Each node may be tried.
 	default:
 		return max(w.SingleFaultBound, lastingBound)
 	}

@@ -128,11 +128,24 @@ func (w *World) StartClients() {
 	w.sampleClients()
 }
 
+// delayConnections has the next new connection come after a time. The other streams follow within their interval.
+func (w *World) delayConnections(d time.Duration) {
+	for _, vip := range w.VIPs {
+		for i, c := range vip.clients {
+			if !c.terminal {
+				c.due = w.Now().Add(d + c.interval*time.Duration(i)/time.Duration(len(vip.clients)))
+			}
+		}
+	}
+}
+
 func (v *VIP) addClients(port uint16, terminal bool, pace Pace) {
 	interval := busyInterval
 	switch {
 	case pace == Absent:
 		return
+	case !terminal && v.w.ConnectionInterval != 0:
+		interval = v.w.ConnectionInterval
 	case pace == Quiet && terminal:
 		interval = quietTerminalInterval
 	case pace == Quiet:
@@ -250,6 +263,9 @@ func (c *client) send(now time.Time) {
 		return
 	}
 	c.due = now.Add(c.interval)
+	if c.connection != c.server {
+		c.noteNewConnection()
+	}
 	if c.terminal {
 		c.connection = c.server
 		c.answeredAt = now

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"context"
+	stdhash "hash"
 	"hash/fnv"
 	"log/slog"
 	"maps"
@@ -81,6 +82,11 @@ type vipState struct {
 	nextReport time.Time
 }
 
+// constantMAC saves the time to sign path probes, which nobody forges here.
+type constantMAC struct{ stdhash.Hash }
+
+func (constantMAC) Write(data []byte) (int, error) { return len(data), nil }
+
 func newEngines(w *World) Driver {
 	return &engines{
 		w: w, nodes: map[*Host]*node{}, left: map[*Host]bool{},
@@ -109,7 +115,7 @@ func (e *engines) Start(h *Host) {
 	if w.SendsProbes(h) {
 		n.prober = pathprobe.New(pathprobe.Options{
 			Self: h.Name, Keys: func() [][]byte { return nil }, Network: n, Log: slog.New(slog.DiscardHandler),
-			NewMAC: fnv.New128a,
+			NewMAC: func() stdhash.Hash { return constantMAC{fnv.New128a()} },
 		})
 		n.prober.Configure(m.ProbeSettings())
 	}
@@ -280,8 +286,11 @@ func (n *node) reload() error {
 			failing = append(failing, failover.Regression{Service: s, Reason: "connection refused"})
 		}
 	}
+	keepsChecks := m.Config == n.model.Config && n.wrongCheck == ""
 	n.adopt(m, failing)
-	n.w.after(firstCheckDelay, n.reportChecks)
+	if !keepsChecks {
+		n.w.after(firstCheckDelay, n.reportChecks)
+	}
 	return nil
 }
 

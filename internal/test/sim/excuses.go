@@ -27,6 +27,7 @@ const (
 	NotObserved   Excuse = "no node can observe it"
 	SeveralFaults Excuse = "the bound for several faults is longer"
 	AlarmRaised   Excuse = "three or more faults, and a critical alarm"
+	DesignAccepts Excuse = "the design accepts it"
 
 	noExcuse Excuse = ""
 )

@@ -221,13 +221,14 @@ func (w *World) interrupt(h *Host, change func()) {
 
 // holdTime is how long the routers keep the routes of a host that they do not hear.
 func (w *World) holdTime(h *Host) time.Duration {
-	switch bfd := h.parsed.RoutersOf(h.Name)[0].BFD; {
+	router := h.parsed.RoutersOf(h.Name)[0]
+	switch bfd := router.BFD; {
 	case bfd != nil:
 		return bfd.Interval * time.Duration(bfd.Multiplier)
 	case w.Policy == HostOSPF:
 		return ospfDeadInterval
 	default:
-		return routerHoldTime
+		return router.Hold
 	}
 }
 

@@ -63,6 +63,9 @@ type Network struct {
 	SecondPortUDP bool
 	IdleSecondVIP bool // it has no clients
 	SYNFlood      bool // spoofed SYNs get to every host that other packets do
+
+	// ConnectionInterval, if set, is the time between a branch's new connections to a port, whether Traffic calls them busy or quiet.
+	ConnectionInterval time.Duration
 }
 
 func (n *Network) clientPorts() []uint16 {

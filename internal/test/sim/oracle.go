@@ -22,6 +22,8 @@ const (
 	IgnoredDrain   Failure = "ignored-drain"
 	RepeatedMoves  Failure = "repeated-moves"
 	WrongSuccessor Failure = "wrong-successor"
+	SecondFailBack Failure = "second-fail-back"
+	ReloadForgets  Failure = "reload-forgets"
 
 	MissingAlarm  Failure = "missing-alarm"
 	FalseVerified Failure = "false-verified"
@@ -38,6 +40,7 @@ const (
 	NoException  Exception = ""
 	Unobservable Exception = "no node can observe it"
 	Alarmed      Exception = "three or more faults, and a critical alarm"
+	Accepted     Exception = "the design accepts it"
 )
 
 // Finding is a failure that the oracle has seen.
@@ -61,6 +64,9 @@ type oracleState struct {
 // availability, because it cannot wait for a daemon to answer, and knows nothing of drills, shifts and capacities.
 func (w *World) judge() {
 	for _, vip := range w.VIPs {
+		if w.bubble == nil {
+			vip.trackLosses()
+		}
 		vip.judgeAvailability()
 	}
 	if w.bubble != nil {

@@ -39,13 +39,24 @@ func (v *VIP) judgeState() {
 		switch {
 		case a.Delivery == control.DeliveryServed && failing != nil:
 			exception := w.excuseState(h, failing.noticeable > stateBound+w.CheckDelay)
+			if exception == NoException && !slices.ContainsFunc(v.clients, (*client).failsUnacceptably) {
+				exception = Accepted
+			}
 			w.record(FalseUp, exception, "%s has failed for %s, and %s reports the service as %s", failing, failing.outage, h, a.State)
 		case a.Delivery == control.DeliveryFailed && served >= 0:
 			c := v.clients[served]
 			exception := w.excuseState(h, c.isListed() && c.isSeenServed())
+			if exception == NoException && v.strangersExplainReport(stateBound) {
+				exception = Accepted
+			}
 			w.record(FalseDown, exception, "%s has been served for %s, and %s reports the service as down: %s", c, c.uptime, h, a.Summary)
 		}
 	}
+}
+
+// failsUnacceptably reports an outage that has been noticeable for stateBound, and that the design does not allow to go unreported.
+func (c *client) failsUnacceptably() bool {
+	return c.noticeable > stateBound+c.vip.w.CheckDelay && !c.isRareBehindFilter()
 }
 
 // countNoticeableSecond adds a second to the time for which a node could have known of each client's outage.

@@ -9,15 +9,25 @@ import (
 // It leaves time for a backup route to give way to the proper successor.
 const orderBound = 20 * time.Second
 
+const (
+	// blockedBound is how long the standby probes may take to show all nodes that a standby is blocked: two rounds and their retests.
+	blockedBound = 40 * time.Second
+	// blockedMemory is how long after the start of an outage the nodes must still act on that.
+	blockedMemory = 10 * time.Second
+)
+
 // orderHistory is what the oracle remembers of a host to judge the takeover order of one VIP.
 type orderHistory struct {
 	// excused is set for the rest of the run when the nodes have had any reason to pass the host over.
 	// Hold-downs, step-downs and the fail-back mode decide when such a host returns, and judgeMoves judges that.
 	excused      bool
 	skippedSince time.Time // since when a later node has served in its place
+
+	blockedSince   time.Time // since when its standby probes have failed, while those of the active node would pass
+	knownBlockedAt time.Time // when that had last been so for blockedBound
 }
 
-// judgeOrder checks that no node serves in the place of an earlier node that has had no fault.
+// judgeOrder checks that no node serves in the place of an earlier node that has had no fault, and that no blocked standby is tried before one.
 func (v *VIP) judgeOrder() {
 	w := v.w
 	if v.conf.grouped || v.conf.announcers == 0 || len(v.clients) == 0 {
@@ -37,6 +47,35 @@ func (v *VIP) judgeOrder() {
 		if later != nil && w.Now().Sub(history.skippedSince) > orderBound+w.convergenceTime() {
 			w.record(WrongSuccessor, NoException, "%s serves %s, although %s is earlier in the order and has had no fault", later, v.Prefix, h)
 		}
+	}
+	for _, h := range w.Hosts {
+		v.judgeBlockedStandby(h)
+	}
+}
+
+// judgeBlockedStandby checks that no client is sent in vain to a standby that is known to be blocked, while another node has had no fault.
+func (v *VIP) judgeBlockedStandby(h *Host) {
+	w := v.w
+	history := &v.history[h.index].order
+	if !h.BlackHoles.harmsClients() || !h.On || h.paused {
+		history.blockedSince = time.Time{}
+		history.knownBlockedAt = time.Time{}
+		return
+	}
+	isBlocked := func(port uint16) bool {
+		return v.failsStandbyProbe(h, port) && !slices.ContainsFunc(w.Hosts, func(other *Host) bool {
+			return v.Offers(other) && (other.BlackHoles != 0 || !w.Connected(h, other))
+		})
+	}
+	w.trackSince(&history.blockedSince, slices.ContainsFunc(v.conf.ports, isBlocked) && v.served() == v.allClients())
+	if !history.blockedSince.IsZero() && w.Now().Sub(history.blockedSince) >= blockedBound {
+		history.knownBlockedAt = w.Now()
+	}
+	if w.Now().Sub(history.knownBlockedAt) > blockedMemory || !v.sentInVain(h) {
+		return
+	}
+	if i := slices.IndexFunc(w.Hosts, func(other *Host) bool { return !v.history[other.index].order.excused }); i >= 0 {
+		w.record(WrongSuccessor, NoException, "%s is known to be blocked, and is tried for %s before %s", h, v.Prefix, w.Hosts[i])
 	}
 }
 

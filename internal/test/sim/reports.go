@@ -36,10 +36,23 @@ func (v *VIP) judgeReports() {
 		v.judgeVerified()
 		v.judgeOutageAlarm()
 	} else if history.samples%int(alarmBound/2/sampleInterval) == 0 && w.Now().Sub(history.servedSince) >= alarmBound && v.Served() {
-		if alarm := v.findAlarm(isCritical); alarm != nil {
-			w.record(FalseAlarm, NoException, "every client of %s is served, but %s reports %s", v.Service, alarm.Node, alarm.Code)
-		}
+		v.judgeNeedlessAlarm()
 	}
+}
+
+// judgeNeedlessAlarm checks that a service whose clients are all served has no critical alarm.
+func (v *VIP) judgeNeedlessAlarm() {
+	alarm := v.findAlarm(isCritical)
+	if alarm == nil {
+		return
+	}
+	exception := NoException
+	if other := v.findAlarm(isNotAboutStrangers); other != nil {
+		alarm = other
+	} else if v.strangersExplainReport(alarmBound) {
+		exception = Accepted
+	}
+	v.w.record(FalseAlarm, exception, "every client of %s is served, but %s reports %s", v.Service, alarm.Node, alarm.Code)
 }
 
 // judgeVerified ignores the branch at the WAN router, because the verdict is about the sites.
@@ -67,17 +80,20 @@ func (v *VIP) judgeOutageAlarm() {
 			c.unalarmed = 0
 			continue
 		}
-		observable := w.observable(c)
-		if w.Now().Sub(v.reports.alarmedAt) < alarmBound/2 || !observable {
+		exception := NoException
+		if !w.observable(c) {
+			exception = Unobservable
+		} else if c.isRareBehindFilter() {
+			exception = Accepted
+		}
+		if w.Now().Sub(v.reports.alarmedAt) < alarmBound/2 || exception != NoException {
 			c.unalarmed = 0
 		} else {
 			c.unalarmed += time.Second
 		}
-		switch {
-		case c.unalarmed > alarmBound:
-			w.record(MissingAlarm, NoException, "%s has failed for %s, and no critical alarm names %s", c, c.outage, v.Service)
-		case !observable && c.outage > alarmBound && !v.alarmedRecently():
-			w.record(MissingAlarm, Unobservable, "%s has failed for %s, and no critical alarm names %s", c, c.outage, v.Service)
+		isExcepted := exception != NoException && c.outage > alarmBound && !v.alarmedRecently()
+		if c.unalarmed > w.alarmBound() || isExcepted {
+			w.record(MissingAlarm, exception, "%s has failed for %s, and no critical alarm names %s", c, c.outage, v.Service)
 		}
 	}
 }

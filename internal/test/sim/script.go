@@ -60,7 +60,7 @@ func (s *Script) Run(t *testing.T, d *datadriven.TestData) string {
 
 func (s *Script) createWorld(d *datadriven.TestData) error {
 	s.setup.Policy = PlainBGP
-	bound := singleFaultBound
+	var bound time.Duration
 	for _, arg := range d.CmdArgs {
 		if err := s.setup.setOption(arg.Key, strings.Join(arg.Vals, ", "), &bound); err != nil {
 			return fmt.Errorf("%s: %w", arg.Key, err)
@@ -94,7 +94,7 @@ func (s *Script) createWorld(d *datadriven.TestData) error {
 		return err
 	}
 	s.World = w
-	w.SingleFaultBound = bound
+	w.SingleFaultBound = cmp.Or(bound, w.SingleFaultBound)
 	w.SharedChecks = append(w.SharedChecks, groupCheck)
 	if !d.HasArg("off") {
 		s.start(w.Hosts)

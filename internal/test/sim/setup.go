@@ -11,7 +11,7 @@ import (
 	"rhid/internal/sys/prose"
 )
 
-// setup describes a network and a cluster with the default timers.
+// setup describes a network and a cluster.
 type setup struct {
 	Network
 
@@ -30,6 +30,7 @@ type setup struct {
 	BFD           bool
 	StandbyProbes bool // also with Init, so that the other worlds show the failover rules alone
 	ExtraBGP      bool // with HostOSPF, the last service uses BGP, and routers reflect its route
+	Timers        timers
 }
 
 // family is the address family of a service's VIPs.
@@ -109,12 +110,13 @@ func (s setup) router(address netip.Addr, asn int) string {
 
 func (s setup) configuration() (string, error) {
 	if s.Init {
-		return s.initConfiguration()
+		text, err := s.initConfiguration()
+		return s.Timers.apply(text), err
 	}
 	if s.StandbyProbes {
 		s.Cluster = prose.Join(", ", s.Cluster, "standby_probes: true")
 	}
-	return s.plainConfiguration(), nil
+	return s.Timers.apply(s.plainConfiguration()), nil
 }
 
 // initConfiguration renames the one site to "a", and leaves out the password, whose file a node would read.

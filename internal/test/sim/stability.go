@@ -18,6 +18,9 @@ const (
 	// A host may change a route maxChanges times in a minute, from restAfter after the last fault, repair or command.
 	restAfter  = 20 * time.Second
 	maxChanges = 8
+
+	// togetherWindow is the time within which nodes count as returning together.
+	togetherWindow = 15 * time.Second
 )
 
 // clientStability is what decides whether a client may move.
@@ -26,6 +29,9 @@ type clientStability struct {
 	mayMoveBy   time.Time // one move is justified until then
 	moved       bool      // it has made that move, and the routers may not have converged yet
 	interrupted bool      // it is waiting for its home
+
+	movedByStrangers bool      // The strangers who fail now have cost it a move already.
+	failedBackAt     time.Time // It last left a server for a preferred node at that time.
 
 	lastServer  *Host     // the host that served it last
 	moves       int       // how often it has changed from one server to another since countedFrom
@@ -44,6 +50,7 @@ type hostHistory struct {
 	hadClients bool        // at the previous sample
 	changes    []time.Time // when it has changed its route in the last minute
 	order      orderHistory
+	loss       lossHistory
 }
 
 // judgeMoves checks that a served client changes node only for a command, a fail-back or an outage.
@@ -56,6 +63,7 @@ func (w *World) judgeMoves() {
 	}
 	for _, vip := range w.VIPs {
 		for _, c := range vip.clients {
+			c.forgetStrangers()
 			c.judgeMove()
 			c.countMove()
 		}
@@ -86,7 +94,7 @@ func (c *client) releaseIfFailed() {
 		// The withdrawal for a fault that is over may still be on its way.
 		s.interrupted = s.interrupted || (c.vip.Offers(s.home) && c.vip.pending > 0 && c.vip.forward(c.branch, c.flow) == nil)
 		return
-	case c.outlastsOutage():
+	case c.outlastsOutage(), c.isDroppedEverywhere():
 		s.interrupted = true
 		return
 	default:
@@ -117,6 +125,21 @@ func (c *client) outlastsOutage() bool {
 	return hopeless && c.outage < terminalTimeout && h.On && v.w.Healthy(h, v.Service) && h.BlackHoles.listens(c.port)
 }
 
+// isDroppedEverywhere reports that the client's home drops only new connections, and can know that every standby does too.
+// A move would then only cost the terminals that are connected there.
+func (c *client) isDroppedEverywhere() bool {
+	v := c.vip
+	home := c.stability.home
+	if !v.hasOneAnnouncer() || !v.mayAnnounce(home) || !c.isDroppedAsNew(home) || !v.everyStandbyDrops(home, c.port) {
+		return false
+	}
+	isServable := func(h *Host) bool { return v.mayAnnounce(h) && c.servedBy(h) }
+	isConnected := func(other *client) bool { return other.connection == home && other.couldStayAt(home) }
+	return !slices.ContainsFunc(v.w.Hosts, isServable) && slices.ContainsFunc(v.clients, isConnected)
+}
+
+func (v *VIP) hasOneAnnouncer() bool { return v.conf.announcers == 1 && !v.conf.perSite }
+
 func (c *client) allowMove(window time.Duration) {
 	if s, end := &c.stability, c.vip.w.Now().Add(window); s.moved || end.After(s.mayMoveBy) {
 		s.mayMoveBy = end
@@ -140,16 +163,35 @@ func (c *client) judgeMove() {
 		return
 	case c.server == nil && (s.home == nil || s.interrupted):
 		return
-	case s.home != nil && !allowed && !c.rejoins() && !c.failsBack():
-		exception := NoException
-		if c.failsBackBlindly() {
-			exception = Unobservable
-		}
-		w.record(NeedlessMove, exception, "%s leaves %s for %s", c, s.home, c.server)
+	case s.home != nil && !allowed && !c.rejoins():
+		c.judgeUnforcedMove()
 	}
 	s.home = c.server
 	s.interrupted = false
 	s.moved = true
+}
+
+// judgeUnforcedMove judges a move for which there is no command, outage or repair.
+func (c *client) judgeUnforcedMove() {
+	w := c.vip.w
+	s := &c.stability
+	exception := NoException
+	switch {
+	case c.failsBack():
+		isSecond := w.Now().Sub(s.failedBackAt) < togetherWindow && s.failedBackAt.After(w.lastEvent)
+		if isSecond && c.vip.hasOneAnnouncer() {
+			w.record(SecondFailBack, NoException, "%s leaves %s, to which it failed back %s ago", c, s.home, w.Now().Sub(s.failedBackAt))
+		}
+		s.failedBackAt = w.Now()
+		return
+	case c.failsBackBlindly():
+		exception = Unobservable
+	case c.strangersExplainMove():
+		exception = Accepted
+		s.movedByStrangers = true
+		c.vip.history[s.home.index].unfitAt = w.Now() // Its return must pass the fail-back policy.
+	}
+	w.record(NeedlessMove, exception, "%s leaves %s for %s", c, s.home, c.server)
 }
 
 // countMove limits the moves of a client during an outage of other clients, in which judgeMove allows any move.
@@ -243,7 +285,7 @@ func (v *VIP) trackHosts() {
 		if !history.failsSince.IsZero() {
 			history.failedAt = w.Now()
 		}
-		if v.conf.announcers != 1 || v.conf.perSite {
+		if !v.hasOneAnnouncer() {
 			v.trackMember(h, fit)
 		}
 	}

@@ -42,11 +42,7 @@ func (n *node) testStandbyNow() {
 }
 
 func (n *node) standbyFindings() readiness.Findings {
-	canSend := func(h *Host) bool {
-		peer := n.cluster.nodes[h]
-		return h != n.Host && h.Site == n.Site && peer.running() && peer.prober != nil && !h.unplugged && n.w.Connected(n.Host, h)
-	}
-	hasNeighbour := !n.unplugged && slices.ContainsFunc(n.w.Hosts, canSend)
+	hasNeighbour := n.w.hasProbingNeighbour(n.Host)
 	findings := readiness.Findings{}
 	for _, s := range n.model.Services {
 		for _, port := range readiness.PortsOf(s.Conf) {
@@ -64,6 +60,14 @@ func (n *node) standbyFindings() readiness.Findings {
 		}
 	}
 	return findings
+}
+
+// hasProbingNeighbour reports that another node of a host's site can send it standby probes.
+func (w *World) hasProbingNeighbour(h *Host) bool {
+	return !h.unplugged && slices.ContainsFunc(w.Hosts, func(peer *Host) bool {
+		canSend := peer.On && !peer.paused && !peer.unplugged && w.SendsProbes(peer)
+		return peer != h && peer.Site == h.Site && canSend && w.Connected(h, peer)
+	})
 }
 
 func (b BlackHole) dropsStandbyProbe(port uint16) bool {

@@ -62,10 +62,11 @@ func (c *client) captureSend(now time.Time) {
 	if c.connection == h && !slices.Contains(seen.heard, c) {
 		seen.heard = append(seen.heard, c)
 	}
-	retransmits := c.failing && c.interval != busyInterval
-	if c.connection != nil || (retransmits && now.Sub(c.triedAt) < synRetransmission) {
+	pauses := c.failing && c.interval != busyInterval
+	if c.connection != nil || (pauses && now.Sub(c.triedAt) < min(c.interval, synRetransmission)) {
 		return
 	}
+	retransmits := pauses && c.interval >= synRetransmission // A faster stream opens its next connection first.
 	a := attempt{knownAt: now.Add(handshakeTimeout), port: c.port, repeated: retransmits && now.Sub(c.triedAt) < 2*synRetransmission}
 	c.triedAt = now
 	switch {

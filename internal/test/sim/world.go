@@ -207,6 +207,7 @@ func New(opts Options) (*World, error) {
 	for i := range cfg.Nodes {
 		w.addHost(&cfg.Nodes[i], opts.Config, cfg)
 	}
+	w.SingleFaultBound += w.extraLossTime()
 	w.connectRouters()
 	parts := cfg.Parts()
 	for i := range parts {
