@@ -57,8 +57,8 @@ seeds)
 	export RHID_SEEDS=${RHID_SEEDS:-250}
 	export RHID_FIRST_SEED=${RHID_FIRST_SEED:-$(date -u +%y%m%d)00000}
 	echo "$RHID_SEEDS seeds for each test, from $RHID_FIRST_SEED"
-	run -count=1 -v -run '^TestRandomTriples$' ./internal/test/sim
-	run -count=1 -p 1 -run '^Test(Random|EveryPair)' -skip '^TestRandomTriples$' ./internal/test/sim/...
+	run -count=1 -v -run '^TestRandom(Faults|Triples)$' ./internal/test/sim
+	run -count=1 -p 1 -run '^Test(Random|EveryPair)' -skip '^TestRandom(Faults|Triples)$' ./internal/test/sim/...
 	;;
 *) echo "run-unit: no mode $mode" >&2; exit 2 ;;
 esac

@@ -118,6 +118,17 @@ func (k *knownFailures) explanation(faults []string, failure Failure) []string {
 	return nil
 }
 
+// hasAtAnyDuration reports that some faults, or one of them alone, are known to cause a failure in any world, however long they last.
+func (k *knownFailures) hasAtAnyDuration(faults string, failure Failure) bool {
+	faults, _, _ = strings.Cut(faults, "~")
+	for listed := range k.failingFaults()[failure] {
+		if listed, _, _ = strings.Cut(listed, "~"); listed == faults || slices.Contains(strings.Split(faults, faultSeparator), listed) {
+			return true
+		}
+	}
+	return false
+}
+
 // failingFaults indexes the cases on its first call after a change.
 func (k *knownFailures) failingFaults() map[Failure]map[string]bool {
 	if k.index != nil {

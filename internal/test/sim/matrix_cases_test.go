@@ -142,6 +142,7 @@ type matrixCase struct {
 	faults []fault
 	gaps   []time.Duration // before each fault but the first
 	seed   uint64
+	variation
 
 	family            string
 	sampled           bool          // `make slow` runs it
@@ -206,16 +207,63 @@ func singleCases() (cases []*matrixCase) {
 	for _, cluster := range clusterKinds() {
 		for _, f := range cluster.faults(len(cluster.nodes())) {
 			for _, policy := range policies {
-				c := newCase(cluster, policy, "", f)
+				c := newCase(cluster, policy, "", f).vary("")
 				c.sampled = isSampledSingle(cluster, f) && policy == policies[hash(cluster.name, f.name)%uint64(len(policies))]
 				cases = append(cases, c)
 			}
 			for _, traffic := range []string{"quiet", "terminals", "short", "one-port"} {
 				if f.byTraffic {
-					c := newCase(cluster, PlainBGP, traffic, f)
+					c := newCase(cluster, PlainBGP, traffic, f).vary(traffic)
 					c.sampled = cluster.name == "pair" || (cluster.name == "two-announcers" && strings.HasPrefix(f.name, "router-stalls"))
 					cases = append(cases, c)
 				}
+			}
+		}
+		cases = append(cases, slipCases(cluster)...)
+		if len(cluster.sites()) > 1 && slices.Contains(cluster.nodes(), "a2") {
+			c := newCase(cluster, PlainBGP, "", spareBootsFirst).vary("")
+			c.sampled = cluster.name == "two-sites"
+			cases = append(cases, c)
+		}
+	}
+	return cases
+}
+
+// spareBootsFirst brings two nodes back together, in the order that could cost two fail-backs.
+var spareBootsFirst = fault{name: "spare-boots-first@a", begin: "crash a1,a2\nwait 10s\nstart a2\nwait 8s\nstart a1"}
+
+// slips returns the firewall reloads that lose the service's line and keep the established connections: at a1, and at all hosts.
+func (s setup) slips() []fault {
+	kind := []faultKind{{name: "new-connections-dropped", begin: "black-hole new-connections $"}}
+	return append(s.faultsOf(kind, "a1"), s.faultsOf(kind, "all")...)
+}
+
+// withStandbyProbes switches the standby probes on or off, and says so in the cluster's name.
+func (k clusterKind) withStandbyProbes(on bool) clusterKind {
+	k.StandbyProbes = on
+	if on {
+		k.name += ",standby-probes"
+	} else {
+		k.name += ",no-standby-probes"
+	}
+	return k
+}
+
+// slipCases has each slip with and without standby probes, beside busy and quiet terminals, at a random pace of new connections.
+func slipCases(cluster clusterKind) (cases []*matrixCase) {
+	for _, slip := range cluster.slips() {
+		for _, probes := range []bool{true, false} {
+			for _, traffic := range []string{"busy", "quiet"} {
+				c := newCase(cluster.withStandbyProbes(probes), PlainBGP, traffic, slip).vary(traffic)
+				c.varyPace(randomFor("pace", c.id(false).String()))
+				if cluster.name == "pair" && slip.strikes("a1") && probes && traffic == "busy" {
+					c.firstClient = 10 * time.Minute
+				}
+				if c.firstClient > 0 {
+					c.delayFirstClient(c.firstClient)
+				}
+				c.sampled = cluster.name == "pair" && probes == (traffic == "busy")
+				cases = append(cases, c)
 			}
 		}
 	}
@@ -255,10 +303,14 @@ func pairCases() (cases []*matrixCase) {
 }
 
 func tripleCases(firstSeed, count uint64) (cases []*matrixCase) {
+	faultsOf := map[string][]fault{}
+	for _, cluster := range clusterKinds() {
+		faultsOf[cluster.name] = cluster.faults(len(cluster.nodes()))
+	}
 	for seed := firstSeed; seed < firstSeed+count; seed++ {
 		r := rand.New(rand.NewPCG(seed, 3))
 		cluster := oneOf(r, clusterKinds()...)
-		faults := cluster.faults(len(cluster.nodes()))
+		faults := slices.Clone(faultsOf[cluster.name])
 		ranks := map[string]uint64{}
 		for _, f := range faults {
 			ranks[f.name] = hash(fmt.Sprint(seed), f.name)

@@ -245,23 +245,12 @@ func (s setup) faultOfEach(kind string, nodes []string) fault {
 // durationCases ends each fault of the first two nodes, their site and all nodes after a random time of 0.3 to 90 s.
 // Every cluster has each fault once, and the pairs, in each fail-back mode, have most of them three times.
 func durationCases() (cases []*matrixCase) {
-	manual := clusterNamed("pair")
-	manual.name = "manual-pair"
-	manual.Service = "failback: {mode: manual}"
-	manualSites := clusterKind{"manual-sites", setup{Service: "failback: {mode: manual}"}}
-	stickySites := clusterKind{"sticky-sites", setup{Service: "failback: {mode: never}"}}
-	for _, cluster := range append(clusterKinds(), manual, manualSites, stickySites) {
+	for _, cluster := range durationClusters() {
 		draws := 1
 		if strings.HasSuffix(cluster.name, "pair") {
 			draws = 3
 		}
-		for _, f := range cluster.moreFaults() {
-			if strings.HasPrefix(f.name, "router-stalls") {
-				f = cluster.faultsOf([]faultKind{{name: "router-stalls", begin: "stall-router $"}}, f.name[len(f.name)-1:])[0]
-			}
-			if f.repair == "" || !f.strikes("a1", "a2", "a", "all") {
-				continue
-			}
+		for _, f := range cluster.faultsWithDuration() {
 			for draw := range draws {
 				if draw == 0 || !f.strikes("a2") {
 					cases = append(cases, durationCase(cluster, f, draw))
@@ -270,6 +259,27 @@ func durationCases() (cases []*matrixCase) {
 		}
 	}
 	return cases
+}
+
+func durationClusters() []clusterKind {
+	manual := clusterNamed("pair")
+	manual.name = "manual-pair"
+	manual.Service = "failback: {mode: manual}"
+	manualSites := clusterKind{"manual-sites", setup{Service: "failback: {mode: manual}"}}
+	stickySites := clusterKind{"sticky-sites", setup{Service: "failback: {mode: never}"}}
+	return append(clusterKinds(), manual, manualSites, stickySites)
+}
+
+func (s setup) faultsWithDuration() (faults []fault) {
+	for _, f := range s.moreFaults() {
+		if strings.HasPrefix(f.name, "router-stalls") {
+			f = s.faultsOf([]faultKind{{name: "router-stalls", begin: "stall-router $"}}, f.name[len(f.name)-1:])[0]
+		}
+		if f.repair != "" && f.strikes("a1", "a2", "a", "all") {
+			faults = append(faults, f)
+		}
+	}
+	return faults
 }
 
 func durationCase(cluster clusterKind, f fault, draw int) *matrixCase {
@@ -281,7 +291,7 @@ func durationCase(cluster clusterKind, f fault, draw int) *matrixCase {
 		cluster = randomShape(r).of(cluster)
 	}
 	brief := fault{name: fmt.Sprint(f.name, "~", duration), begin: fmt.Sprintf("%s\nwait %s\n%s", f.begin, duration, f.repair)}
-	c := newCase(cluster, usualPolicy(r), "", brief)
+	c := newCase(cluster, usualPolicy(r), "", brief).vary("")
 	c.sampled = c.seed%25 == 0
 	return c
 }
@@ -307,28 +317,48 @@ var (
 
 // hiddenCases has each fault that no client notices, and a minute later an ordinary event, in the networks that the manual advises.
 func hiddenCases() (cases []*matrixCase) {
-	const hidden = `no-listener@a2 no-second-listener@a2 host-drops-vip@a2 new-connections-dropped@a2 router-drops-vip@a2 route-filtered@a2
-		wan-filter@a2 speaker-hangs@a2 probes-refused@a2 own-probes-dropped@a2 session-lost@a2 crash@a2 service-fails@a2 drain@a2
-		probes-refused@all path-probes-dropped@all gossip-lost@all
-		no-listener@b1 host-drops-vip@b1 route-filtered@b1 wan-filter@b1 site-gossip-lost@b site-drain@b`
-	const events = `crash@a1 restart@a1 service-fails@a1 service-fails-10s@a1 host-frozen@a1 link-silent-3s@a1 drain@a1 session-lost@a1
-		host-drops-vip-10s@a1 no-listener@a1 router-stalls-3s@a uplink-cut@a site-service-fails@a site-drain@a`
 	for _, advised := range advisedClusters() {
-		for _, first := range append(advised.faultsAmong(hidden), advised.faultsOf(hiddenBehindFilter, "all")...) {
-			for _, event := range append(advised.faultsAmong(events), advised.faultsOf(eventsOutside, wanRouter)...) {
-				r := randomFor(advised.name, first.name, event.name)
-				s := randomShape(r)
-				s.twoRouters = true
-				c := newCase(s.of(advised), PlainBGP, oneOf(r, "busy", "busy", "quiet", "short"), first, event)
-				c.setup.BFD = true
-				c.setup.StandbyProbes = true
-				c.gaps = []time.Duration{time.Minute + time.Duration(r.IntN(1000))*time.Millisecond}
-				c.sampled = c.seed%40 == 0
-				cases = append(cases, c)
+		events := advised.laterEvents()
+		for _, first := range advised.hiddenFaults() {
+			for _, event := range events {
+				cases = append(cases, hiddenCase(advised, first, event))
 			}
 		}
 	}
 	return cases
+}
+
+func (s setup) hiddenFaults() []fault {
+	const hidden = `no-listener@a2 no-second-listener@a2 host-drops-vip@a2 new-connections-dropped@a2 router-drops-vip@a2 route-filtered@a2
+		wan-filter@a2 speaker-hangs@a2 probes-refused@a2 own-probes-dropped@a2 session-lost@a2 crash@a2 service-fails@a2 drain@a2
+		probes-refused@all path-probes-dropped@all gossip-lost@all
+		no-listener@b1 host-drops-vip@b1 route-filtered@b1 wan-filter@b1 site-gossip-lost@b site-drain@b`
+	return append(s.faultsAmong(hidden), s.faultsOf(hiddenBehindFilter, "all")...)
+}
+
+func (s setup) laterEvents() []fault {
+	const events = `crash@a1 restart@a1 service-fails@a1 service-fails-10s@a1 host-frozen@a1 link-silent-3s@a1 drain@a1 session-lost@a1
+		host-drops-vip-10s@a1 no-listener@a1 router-stalls-3s@a uplink-cut@a site-service-fails@a site-drain@a`
+	return slices.Concat(s.faultsAmong(events), s.faultsOf(eventsOutside, wanRouter), s.slips())
+}
+
+// hiddenCase has standby probes, except for half of the slips.
+func hiddenCase(advised clusterKind, first, event fault) *matrixCase {
+	r := randomFor(advised.name, first.name, event.name)
+	s := randomShape(r)
+	s.twoRouters = true
+	cluster := s.of(advised)
+	cluster.StandbyProbes = true
+	if slices.Contains(advised.slips(), event) && r.IntN(2) == 0 {
+		cluster = cluster.withStandbyProbes(false)
+	}
+	traffic := oneOf(r, "busy", "busy", "quiet", "short")
+	c := newCase(cluster, PlainBGP, traffic, first, event).vary(traffic)
+	c.setup.BFD = true
+	c.gaps = []time.Duration{time.Minute + time.Duration(r.IntN(1000))*time.Millisecond}
+	isBlockedSuccessor := advised.name == "two-sites" && first.name == "host-drops-vip@a2" && event.name == "service-fails@a1"
+	c.sampled = c.seed%40 == 0 || isBlockedSuccessor
+	return c
 }
 
 // faultsAmong returns those of the named faults that the cluster can have.

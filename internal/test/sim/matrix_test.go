@@ -29,6 +29,9 @@ const (
 
 	fixedTriples = 2000
 
+	// matrixBootTime lets a cluster come to rest before its clients start.
+	matrixBootTime = 25 * time.Second
+
 	// longRunSteps is what a run of an hour adds to the engines' limit of steps.
 	longRunSteps = 10 * maxSteps
 
@@ -36,8 +39,12 @@ const (
 	notRestored Failure = "not-restored"
 )
 
-func allCases() (all []*matrixCase) {
+// allCases returns the cases of some families, or of all.
+func allCases(families ...string) (all []*matrixCase) {
 	for _, family := range caseFamilies() {
+		if len(families) > 0 && !slices.Contains(families, family.name) {
+			continue
+		}
 		for _, c := range family.cases() {
 			c.family = family.name
 			all = append(all, c)
@@ -50,8 +57,6 @@ func allCases() (all []*matrixCase) {
 func (c *matrixCase) isSelected(shard, shards uint64) bool {
 	switch {
 	case *faultsFlag != 0 && len(c.faults) != *faultsFlag:
-		return false
-	case *familyFlag != "" && !slices.Contains(strings.Split(*familyFlag, ","), c.family):
 		return false
 	case hash("shard", c.id(false).String())%shards != shard-1:
 		return false
@@ -67,12 +72,13 @@ func TestMatrix(t *testing.T) {
 	if _, err := fmt.Sscanf(*shardFlag, "%d/%d", &shard, &shards); err != nil || shard < 1 || shard > shards {
 		t.Fatalf("-shard is %q; write 2/8 for the second of eight parts", *shardFlag)
 	}
-	for name := range strings.SplitSeq(*familyFlag, ",") {
-		if name != "" && !slices.ContainsFunc(caseFamilies(), func(f caseFamily) bool { return f.name == name }) {
+	families := strings.FieldsFunc(*familyFlag, func(r rune) bool { return r == ',' })
+	for _, name := range families {
+		if !slices.ContainsFunc(caseFamilies(), func(f caseFamily) bool { return f.name == name }) {
 			t.Fatalf("the matrix has no family %q; maintainers/simulator.md lists them", name)
 		}
 	}
-	cases := slices.DeleteFunc(allCases(), func(c *matrixCase) bool { return !c.isSelected(shard, shards) })
+	cases := slices.DeleteFunc(allCases(families...), func(c *matrixCase) bool { return !c.isSelected(shard, shards) })
 	if len(cases) == 0 {
 		t.Fatal("no case matches the flags")
 	}
@@ -90,6 +96,26 @@ func TestRandomTriples(t *testing.T) {
 		for _, failure := range failuresOf(findings) {
 			if known.explanation(strings.Split(id.faults, faultSeparator), failure) == nil {
 				t.Errorf("%s\n\ta new kind of %s: %v", id, failure, findings)
+				return false
+			}
+		}
+		return true
+	})
+}
+
+// TestRandomFaults runs a single fault, a fault with a duration and a hidden fault for each seed. It reports every lasting
+// outage, and any other failure that the same faults are not known to cause.
+func TestRandomFaults(t *testing.T) {
+	first, count := seeds.Requested(t)
+	var cases []*matrixCase
+	for i := range cmp.Or(count, 1) {
+		cases = append(cases, freshCases(first+i)...)
+	}
+	cases = slices.DeleteFunc(cases, func(c *matrixCase) bool { return !strings.Contains(c.id(true).String(), *caseFlag) })
+	runCases(t, cases, func(id caseID, findings []Finding) bool {
+		for _, failure := range failuresOf(findings) {
+			if failure == LastingOutage || !known.hasAtAnyDuration(id.faults, failure) {
+				t.Errorf("%s\n\t%s: %v", id, failure, findings)
 				return false
 			}
 		}
@@ -154,7 +180,7 @@ func runCases(t *testing.T, cases []*matrixCase, check func(caseID, []Finding) b
 				}
 				if *caseFlag != "" || len(cases) == 1 || (!agrees && traces < maxTraces) {
 					traces++
-					t.Logf("%s\n%+v\n%s", c.id(false), c.setup, result.trace)
+					t.Logf("%s\n%+v %+v\n%s", c.id(false), c.setup, c.variation, result.trace)
 				}
 				mu.Unlock()
 			}
@@ -193,7 +219,7 @@ func (c *matrixCase) start(driver func(*World) Driver) (*World, error) {
 	for _, h := range w.Hosts {
 		w.after(w.jitter(), func() { w.Start(h) })
 	}
-	w.Advance(25*time.Second + w.slowness() + w.jitter())
+	w.Advance(matrixBootTime + w.slowness() + w.jitter())
 	w.StartClients()
 	return w, nil
 }
@@ -205,21 +231,35 @@ func (c *matrixCase) run(driver func(*World) Driver) (result caseResult) {
 	}
 	script := Script{World: w, setup: c.setup}
 	act := func(actions string) { result.err = errors.Join(result.err, script.runActions(actions)) }
+	reloadWithin := c.reloader(w, act)
 
+	if c.firstClient > 0 {
+		w.delayConnections(time.Hour) // The last fault sets the time.
+	}
 	for i, f := range c.faults {
 		if i > 0 {
 			w.Advance(c.gaps[i-1])
 		}
+		if c.firstClient > 0 && i == len(c.faults)-1 {
+			w.delayConnections(c.firstClient)
+		}
+		reloadWithin(0, 3) // while the nodes notice the fault
+		reloadWithin(4, 9) // when one may have stepped down
 		act(f.begin)
+		reloadWithin(10, 40) // during a lasting alarm, or the hold-down after a fault that has ended
 	}
 	w.disturbPeriodically(w.Now().Add(c.watchFor))
-	w.Advance(cmp.Or(c.watchFor, w.watchTime()))
+	w.Advance(cmp.Or(c.watchFor, max(w.watchTime(), c.firstClient+10*time.Second)))
+	if w.ConnectionInterval != 0 {
+		w.watchLateClients()
+	}
 	if c.isRepaired() {
 		result.before = w.TakeFindings()
 	}
 	for i := range c.faults {
 		if repair := c.faults[(uint64(i)+c.seed>>8)%uint64(len(c.faults))].repair; repair != "" {
 			act(repair)
+			reloadWithin(3, 14) // during the hold-down
 			w.Advance(doubleFaultBound + 5*time.Second)
 		}
 	}

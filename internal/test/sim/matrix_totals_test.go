@@ -23,7 +23,7 @@ type excuseTotal struct {
 
 var totalColumns = []string{
 	"cases", "failing", "lasting outages", "late recoveries", "needless moves", "wrong successors", "untrue reports",
-	"not restored", "unobservable", "lasting, alarmed", "excused waits", "terminal resets",
+	"not restored", "unobservable", "accepted", "lasting, alarmed", "excused waits", "terminal resets",
 }
 
 func newMatrixTotals() *matrixTotals {
@@ -40,6 +40,9 @@ func (m *matrixTotals) addCase(c *matrixCase, findings []Finding) {
 	for _, f := range findings {
 		if f.Exception == Unobservable {
 			columns["unobservable"] = true
+		}
+		if f.Exception == Accepted {
+			columns["accepted"] = true
 		}
 		if f.Exception == Alarmed && f.Failure == LastingOutage {
 			columns["lasting, alarmed"] = true
@@ -80,7 +83,7 @@ func columnOf(failure Failure) string {
 		return "lasting outages"
 	case LateRecovery:
 		return "late recoveries"
-	case NeedlessMove, RepeatedMoves, RestlessRoutes, IgnoredDrain:
+	case NeedlessMove, RepeatedMoves, RestlessRoutes, IgnoredDrain, SecondFailBack, ReloadForgets:
 		return "needless moves"
 	case WrongSuccessor:
 		return "wrong successors"

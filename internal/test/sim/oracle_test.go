@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"errors"
 	"slices"
 	"testing"
 	"time"
@@ -102,6 +103,187 @@ type checksLate struct {
 
 func (d checksLate) ChecksChanged(h *Host) { d.w.after(d.delay, func() { d.Driver.ChecksChanged(h) }) }
 
+// reloadEndsStepDown gives a reload the effect that `rhid failback` has on a step-down or a hold-down.
+type reloadEndsStepDown struct{ wrongDriver }
+
+func (d reloadEndsStepDown) Reload(h *Host) error {
+	e := d.Driver.(*engines)
+	err := errors.Join(e.Reload(h), e.Override(Override{Kind: "failback", Subject: "cluster"}))
+	e.nodes[h].step()
+	return err
+}
+
+// reloadEndsAlarms raises no alarm for two seconds after a reload.
+type reloadEndsAlarms struct {
+	wrongDriver
+
+	reloadedAt time.Time
+}
+
+func (d *reloadEndsAlarms) Reload(h *Host) error {
+	d.reloadedAt = d.w.Now()
+	return d.Driver.Reload(h)
+}
+
+func (d *reloadEndsAlarms) Alarms(h *Host) []control.Alarm {
+	if d.w.Now().Sub(d.reloadedAt) < 2*time.Second {
+		return nil
+	}
+	return d.Driver.Alarms(h)
+}
+
+type restartForgetsStepDown struct{ wrongDriver }
+
+func (d restartForgetsStepDown) Start(h *Host) {
+	delete(d.Driver.(*engines).stepDowns, h)
+	d.Driver.Start(h)
+}
+
+// movesAt returns a wrong engine that sends the service to some nodes, at times since the start of the clients, with pins
+// that the oracle is not told of.
+func movesAt(moves map[time.Duration]string) func(wrongDriver) Driver {
+	return func(d wrongDriver) Driver {
+		for at, node := range moves {
+			d.w.after(matrixBootTime+at, func() {
+				if err := d.Override(Override{Kind: "pin", Subject: "service:s0", Arg: node}); err != nil {
+					d.w.Violatef("%v", err)
+				}
+			})
+		}
+		return d
+	}
+}
+
+// storyCase is a case whose one fault is some actions, in two sites with standby probes or without.
+func storyCase(traffic string, standbyProbes bool, actions string) *matrixCase {
+	c := chosenCase("two-sites", PlainBGP, traffic, 0, "")
+	c.faults = []fault{{name: "story", begin: actions}}
+	c.setup.StandbyProbes = standbyProbes
+	c.independentFaults = 2
+	return c
+}
+
+func TestOracleRejectsEnginesThatMoveOrForget(t *testing.T) {
+	type moves = map[time.Duration]string
+	const allowList = "black-hole probes-to all\nwait 10s\nstrangers monitor"
+	for _, tt := range []struct {
+		name  string
+		story *matrixCase
+		wrong func(wrongDriver) Driver
+		want  Failure
+	}{
+		{
+			"a reload ends a hold-down", storyCase("busy", false, "fail s0 a1\nwait 5s\nundo fail s0 a1\nwait 5s\nreload all"),
+			func(d wrongDriver) Driver { return reloadEndsStepDown{d} }, NeedlessMove,
+		},
+		{
+			"a reload ends an alarm", storyCase("busy", false, "fail s0 all\nwait 10s\nreload all"),
+			func(d wrongDriver) Driver { return &reloadEndsAlarms{wrongDriver: d} }, ReloadForgets,
+		},
+		{
+			"a restart forgets a step-down", storyCase("busy", false, "black-hole host a1\nwait 10s\nrestart a1"),
+			func(d wrongDriver) Driver { return restartForgetsStepDown{d} }, NeedlessMove,
+		},
+		{
+			"two fail-backs", storyCase("busy", false, "fail s0 a1,a2\nwait 5s\nundo fail s0 a1,a2"),
+			movesAt(moves{64500 * time.Millisecond: "a2", 72 * time.Second: "a1"}), SecondFailBack,
+		},
+		{
+			"a blocked standby is tried first", storyCase("busy", true, "black-hole host b1\nwait 50s\nfail s0 a1"),
+			movesAt(moves{50 * time.Second: "b1"}), WrongSuccessor,
+		},
+		{
+			"a move although every standby drops", storyCase("busy", true, "black-hole new-connections all"),
+			movesAt(moves{time.Second: "a2"}), NeedlessMove,
+		},
+		{
+			"a monitor moves although standby probes tell", storyCase("terminals", true, allowList),
+			movesAt(moves{10500 * time.Millisecond: "a2"}), NeedlessMove,
+		},
+		{
+			"a monitor moves although new connections complete", storyCase("busy", false, allowList),
+			movesAt(moves{20 * time.Second: "a2"}), NeedlessMove,
+		},
+		{
+			"a monitor moves twice", storyCase("terminals", false, allowList),
+			movesAt(moves{10500 * time.Millisecond: "a2", 20 * time.Second: "b1"}), NeedlessMove,
+		},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+			if right := tt.story.runFaults(newEngines); right.err != nil || failuresOf(right.before) != nil {
+				t.Fatalf("the real engine fails: %v %v\n%s", right.err, right.before, right.trace)
+			}
+			wrong := tt.story.runFaults(func(w *World) Driver { return tt.wrong(wrongDriver{newEngines(w), w}) })
+			if !slices.Contains(failuresOf(wrong.before), tt.want) || wrong.err != nil {
+				t.Errorf("found %v %v, want %s\n%s", wrong.err, wrong.before, tt.want, wrong.trace)
+			}
+		})
+	}
+}
+
+// runFaults runs the actions of a story, and watches for the usual time.
+func (c *matrixCase) runFaults(driver func(*World) Driver) caseResult {
+	w, err := c.start(driver)
+	if err != nil {
+		return caseResult{err: err}
+	}
+	err = (&Script{World: w, setup: c.setup}).runActions(c.faults[0].begin)
+	w.Advance(w.watchTime())
+	if len(w.Violations) > 0 {
+		err = errors.Join(err, errors.New(w.Violations[0]))
+	}
+	return caseResult{before: w.TakeFindings(), trace: w.Trace(), err: err}
+}
+
+// staysPut is an engine that never learns of its clients' failures, like one that lets old connections vouch for new ones.
+func staysPut(w *World) Driver {
+	var hideAttempts func()
+	hideAttempts = func() {
+		for i := range w.Hosts {
+			seen := &w.VIPs[0].captures[i]
+			seen.attempts = slices.DeleteFunc(seen.attempts, func(a attempt) bool { return !a.completed })
+		}
+		w.after(sampleInterval, hideAttempts)
+	}
+	w.after(0, hideAttempts)
+	return newEngines(w)
+}
+
+// The engine stays in every story, so the world alone decides whether that is accepted.
+func TestOracleAcceptsOnlyRareFailuresBehindAFilter(t *testing.T) {
+	const filter, slip = "black-hole probes-to all\nwait 20s\n", "black-hole new-connections a1"
+	for _, tt := range []struct {
+		name, traffic, actions string
+		want                   Exception
+	}{
+		{"rare, behind a filter", "quiet", filter + slip, Accepted},
+		{"rare, without a filter", "quiet", slip, NoException},
+		{"busy, behind a filter", "busy", filter + slip, NoException},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+			result := storyCase(tt.traffic, false, tt.actions).runFaults(staysPut)
+			lasting := slices.IndexFunc(result.before, func(f Finding) bool { return f.Failure == LastingOutage })
+			if lasting < 0 || result.before[lasting].Exception != tt.want || (failuresOf(result.before) == nil) != (tt.want == Accepted) {
+				t.Errorf("found %v %v, want a lasting outage with the exception %q\n%s", result.err, result.before, tt.want, result.trace)
+			}
+		})
+	}
+}
+
+// The standbys would serve, but their allow lists drop the standby probes.
+func TestOracleAcceptsAStayOnlyWithAnAlarm(t *testing.T) {
+	story := storyCase("busy", true, "black-hole probes-to a2,b1,b2\nwait 20s\nblack-hole new-connections a1")
+	isAcceptedOutage := func(f Finding) bool { return f.Failure == LastingOutage && f.Exception == Accepted }
+	if paged := story.runFaults(newEngines); !slices.ContainsFunc(paged.before, isAcceptedOutage) || failuresOf(paged.before) != nil {
+		t.Errorf("found %v %v, want only an accepted outage\n%s", paged.err, paged.before, paged.trace)
+	}
+	if silent := story.runFaults(staysPut); !slices.Contains(failuresOf(silent.before), MissingAlarm) {
+		t.Errorf("found %v %v, want a missing alarm\n%s", silent.err, silent.before, silent.trace)
+	}
+}
+
 func TestOracleRejectsWrongEngines(t *testing.T) {
 	for _, tt := range []struct {
 		name, fault string
@@ -121,6 +303,10 @@ func TestOracleRejectsWrongEngines(t *testing.T) {
 			"late", "service-fails@a1", func(d wrongDriver) Driver { return checksLate{d, 3200 * time.Millisecond} },
 			[]Failure{FalseVerified, LateRecovery},
 		},
+		{
+			"a reload ends a step-down", "host-drops-vip@a1", func(d wrongDriver) Driver { return reloadEndsStepDown{d} },
+			[]Failure{LateRecovery, NeedlessMove, ReloadForgets},
+		},
 		{"in time", "service-fails@a1", func(d wrongDriver) Driver { return checksLate{d, 2800 * time.Millisecond} }, nil},
 		{
 			"never", "service-fails@a1", func(d wrongDriver) Driver { return checksLate{d, time.Hour} },
@@ -129,6 +315,7 @@ func TestOracleRejectsWrongEngines(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			c := chosenCase("two-sites", PlainBGP, "busy", 0, tt.fault)
+			c.reloads = true
 			if right := c.run(newEngines); right.err != nil || len(right.before) > 0 {
 				t.Fatalf("the real engine fails: %v %v", right.err, right.before)
 			}

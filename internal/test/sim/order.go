@@ -27,7 +27,8 @@ type orderHistory struct {
 	knownBlockedAt time.Time // when that had last been so for blockedBound
 }
 
-// judgeOrder checks that no node serves in the place of an earlier node that has had no fault, and that no blocked standby is tried before one.
+// judgeOrder checks that no node serves in the place of an earlier node that has had no fault,
+// and that no blocked standby is tried before one.
 func (v *VIP) judgeOrder() {
 	w := v.w
 	if v.conf.grouped || v.conf.announcers == 0 || len(v.clients) == 0 {
