@@ -205,13 +205,13 @@ func redundancyRows() []Row {
 			English: Text{
 				Title: "A standby would not accept clients",
 				Meaning: "Standby probes show that the node's firewall drops a port of the service, or that nothing listens there. " +
-					"The node keeps its place in the takeover order, so the next failover may lead to it and fail.",
-				Advice: "Compare the node's firewall and listeners with those of the active node. Drain it until it is repaired.",
+					"The other standbys come first. If none is left, a failover leads to this node, and may fail.",
+				Advice: "Compare the node's firewall and listeners with those of the active node.",
 			},
 			Chinese: Text{
 				Title:   "备节点无法接受客户端",
-				Meaning: "备节点探测表明该节点的防火墙丢弃了服务的某个端口，或该端口无人监听。它在接管次序中的位置不变，下次切换可能因此失败。",
-				Advice:  "将该节点的防火墙和监听端口与主节点比较；修复之前先将其排空。",
+				Meaning: "备节点探测表明该节点的防火墙丢弃了服务的某个端口，或该端口无人监听。其他备节点优先接管；若没有其他备节点，服务会切换到该节点，并可能失败。",
+				Advice:  "将该节点的防火墙和监听端口与主节点比较。",
 			},
 			Variants: []Variant{{
 				Cause: CauseHostFirewall, Grade: GradeProblem,
