@@ -28,6 +28,7 @@ func Configuration(cfg *config.Config, node, file string) []control.Finding {
 	}
 	suggestProtection(&r, cfg)
 	suggestStandbyProbes(&r, cfg)
+	suggestBFDBetweenSites(&r, cfg)
 	var failedCheck, silentHost slowestOutage
 	for _, s := range cfg.Parts() {
 		if len(s.Order) < 2 {

@@ -70,3 +70,12 @@ func suggestProtection(r *report, cfg *config.Config) {
 			"confirm_removals is not set, so a script that rolls out or reloads an old file removes services without a confirmation")
 	}
 }
+
+// suggestBFDBetweenSites is no warning, because rhid cannot see the sessions between the routers, which may have BFD already.
+func suggestBFDBetweenSites(r *report, cfg *config.Config) {
+	if cfg.MayNeedBFDBetweenSites() {
+		r.add(control.SeverityInfo, "link-between-sites", "rhid config router # then turn on BFD between the sites' routers, on both sides",
+			"if the sites' routers peer directly without BFD, and their link goes silent, "+
+				"the clients of a site without the active node wait for the hold time of that session, often 90 to 180 s")
+	}
+}

@@ -148,10 +148,14 @@ func writeBGP(cfg *config.Config, o Options) (string, error) {
 	}
 	t := newText(o)
 	t.sessionBFDOptions = sessionBFDOptions
+	adviseBFD := cfg.MayNeedBFDBetweenSites()
 	for _, r := range routers {
 		r.weighted = r.weighted || o.Weighted
 		r.multipath = r.multipath || r.weighted
 		t.bgpHeader(r)
+		if adviseBFD {
+			t.adviseBFDBetweenSites()
+		}
 		warnOfTimers(t, r)
 		t.writeBGP(t, r)
 		if cfg.BMP != nil {

@@ -182,6 +182,13 @@ func (t *text) bgpHeader(r router) {
 	}
 }
 
+// adviseBFDBetweenSites is a comment, because rhid's file does not have the sessions between the routers.
+func (t *text) adviseBFDBetweenSites() {
+	t.comment("Add by hand: BFD on each BGP session with another site's router. If such a link goes")
+	t.comment("silent, the router otherwise prefers the dead route to that of its own site's standby,")
+	t.comment("and this site's clients wait until the hold time of that session ends.")
+}
+
 func (t *text) bgpFooter(r router) {
 	if r.host == "" {
 		t.redirects(r.families())
