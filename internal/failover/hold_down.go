@@ -31,13 +31,14 @@ func (s *service) updateHealth() {
 // awaitsEarlierFailback decides when an operator's fail-back takes effect on this node.
 //
 // The command reaches every node at about the same time. A node waits while a peer that comes earlier in the takeover order has yet to
-// end its own hold-down or step-down, for at most Rejoin (3 s).
+// end its own hold-down, step-down or block, for at most Rejoin (3 s).
 //
 // Without this rule, the second node of a site would announce before it heard that the first is ready, and clients would move twice.
 //
-// Script: failback-in-order.
+// Scripts: failback-in-order, failback-right-after-repair.
 func (s *service) awaitsEarlierFailback(asked bool) bool {
-	s.view.TrackSince(&s.failbackAskedAt, asked)
+	s.failbackAsked = asked
+	s.view.TrackSince(&s.failbackAskedAt, asked && !s.blocked)
 	if !asked {
 		return false
 	}
@@ -46,7 +47,8 @@ func (s *service) awaitsEarlierFailback(asked bool) bool {
 	}
 	for peer := range s.view.Node.LivePeers {
 		comesFirst := s.view.SameScope(peer) && slices.Contains(s.earlierNodes(), peer.Name)
-		if comesFirst && slices.Contains(endedByFailback, peer.Service(s.view.Name).Code) {
+		state := peer.Service(s.view.Name)
+		if comesFirst && (state.Blocked || slices.Contains(endedByFailback, state.Code)) {
 			return s.view.Within(s.failbackAskedAt, timing.Rejoin)
 		}
 	}

@@ -94,8 +94,8 @@ func (s *service) applyCommands() override.Requests {
 	if s.awaitsEarlierFailback(asked.Failback) {
 		asked.Failback = false
 	}
-	// If the tracker cannot approve a fail-back yet, the request stays open until this node is healthy.
-	if asked.Failback && s.fitness.ApproveFailback() {
+	// The request stays open until this node is healthy and no longer blocked.
+	if asked.Failback && !s.blocked && s.fitness.ApproveFailback() {
 		s.applied.FailbackDone(asked)
 		s.colocation.forgetFaults()
 		s.export.Retry(s.view.Node.Self())

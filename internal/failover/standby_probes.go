@@ -45,7 +45,11 @@ func (s *service) readinessInput() readiness.Input {
 // updateBlocked runs before the election, so that a standby which has just been found blocked does not take over.
 // Beside an older release the verdict is only a warning, because the nodes would disagree about who is elected.
 func (s *service) updateBlocked() {
+	wasBlocked := s.blocked
 	s.blocked = s.readiness.Judge(&s.view, s.readinessInput()) && s.view.Node.LivePeersHave(cluster.CapabilityStandbyOrder)
+	if wasBlocked && !s.blocked {
+		s.view.Recheck() // An operator's fail-back may be waiting for this.
+	}
 }
 
 // updateReadiness runs after the election. A repair therefore ends a step-down in the next evaluation.
@@ -54,7 +58,9 @@ func (e *Engine) updateReadiness(s *service) {
 	if s.readiness.Update(&s.view, s.readinessInput()) {
 		e.effects.RetestStandby = true
 	}
-	if s.evidence.HasNewLoss() {
+	// An operator who asks for a fail-back has probably just repaired a blocked node.
+	awaitsRepair := s.blocked && s.failbackAsked
+	if s.evidence.HasNewLoss() || awaitsRepair {
 		e.effects.TestStandbyNow = append(e.effects.TestStandbyNow, s.readiness.UrgentTests(&s.view.Clock)...)
 	}
 	if s.readiness.Repairs() != repairs {

@@ -128,6 +128,7 @@ func (s *Service) Update(v *view.Service, in Input) (retest bool) {
 
 // UrgentTests returns the ports to test at once. It is called while a loss of probes awaits its confirmation, and asks again
 // every StandbyUrgent. The active node then knows whether the same rule set has just reached its standbys.
+// It is also called while an operator's fail-back waits for a blocked node.
 func (s *Service) UrgentTests(clock *timing.Clock) (ports []cluster.ServicePort) {
 	if len(s.ports) == 0 || clock.Within(s.askedAt, timing.StandbyUrgent) {
 		return nil
