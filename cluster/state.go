@@ -83,7 +83,7 @@ type ServiceState struct {
 	// while a loss of probes is confirmed.
 	Clients []ClientEvidence `json:"clients,omitempty"`
 	// SpotChecks holds what the sender has seen of its clients at the ports that no service probe tests, the worst first.
-	// A port at which no client has been seen has no entry.
+	// A port at which no client has been seen has no entry, unless it has a Symptom.
 	SpotChecks []SpotCheck `json:"spot_checks,omitempty"`
 	// NoListener lists the service's ports on which no socket listens on the sender's host (an observation).
 	// The sender looks only while some Path is Closed or Proxied.

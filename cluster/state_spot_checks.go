@@ -9,7 +9,8 @@ package cluster
 type SpotCheck struct {
 	ClientEvidence
 
-	// Symptom says how the clients fail, if the verdict is ClientsFailing.
+	// Symptom says how the clients fail, if the verdict is ClientsFailing. With any other verdict or none, it is
+	// SymptomNoListener if the port's probes are lost and no socket listens there.
 	Symptom ClientSymptom `json:"symptom,omitempty"`
 	// OneWay means that the port is a UDP port from which no health check expects an answer.
 	OneWay bool `json:"one_way,omitempty"`

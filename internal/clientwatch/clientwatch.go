@@ -82,9 +82,8 @@ const (
 
 // PortReport counts clients only: no probe of rhid, and nothing that this host sends to itself.
 //
-// An answer is due at a UDP port that is in Request.AnswersDue, or that has answered in any watch since Run began,
-// from whatever address. Any other UDP port is one-way. A datagram arrives there if it passes this host's firewall
-// to a socket, to DNAT or to IPVS.
+// An answer is due at a UDP port that is in Request.AnswersDue. Any other UDP port is one-way. A datagram arrives if it passes
+// this host's firewall to a socket, to DNAT or to IPVS. A request that is answered after it has failed counts as completed too.
 type PortReport struct {
 	Completed int // handshakes that have completed, UDP requests that were answered, or datagrams that have arrived at a one-way port
 	Failed    int // SYNs, repeated ones too, that have led to no connection in time, or datagrams without a due answer or arrival
@@ -93,6 +92,8 @@ type PortReport struct {
 	// Misaddressed is the part of Failed that this host has answered from another address than the VIP, as a UDP server
 	// on the wildcard address does. Clients discard such an answer.
 	Misaddressed int
+	// Silent is the part of Failed whose datagram has arrived, and has got no answer. A healthy server treats a scanner's junk so.
+	Silent int
 
 	// These are distinct TCP connections that were seen in the last two seconds, so they do not add up over reports.
 	Working int // the server has sent data, and the client has acknowledged it

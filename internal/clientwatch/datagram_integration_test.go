@@ -87,23 +87,22 @@ func TestHealthCheckMakesAnAnswerDue(t *testing.T) {
 		r.host.collect(514)
 		r.start(vip, Request{Mode: Packets, Ports: []Port{syslog}, AnswersDue: []uint16{514}})
 		r.message(vip, 514, 100)
-		r.expect(vip, syslog, PortReport{Failed: 1, Listener: Listens})
+		r.expect(vip, syslog, PortReport{Failed: 1, Silent: 1, Listener: Listens})
+
+		r.host.rules("filter", "input", 0, "meta l4proto udp drop")
+		r.message(vip, 514, 100)
+		r.expect(vip, syslog, PortReport{Failed: 2, Silent: 1, Listener: Listens})
 	})
 }
 
-func TestAnswerIsRememberedAcrossWatches(t *testing.T) {
+func TestOneAnswerMakesNoOtherDue(t *testing.T) {
 	eachFamily(t, "", func(_ *testing.T, r *rig, vip netip.Prefix) {
 		port := Port{Number: 80, UDP: true}
 		r.watch(vip, Packets, port)
 		r.served("udp", vip, 80)
-		r.expect(vip, port, PortReport{Completed: 1, Listener: Listens})
-		r.watcher.Watch(map[netip.Prefix]Request{vip: {}})
-		r.awaitRest()
-
 		r.host.rules("filter", "output", 0, "udp sport 80 drop")
-		r.watch(vip, Packets, port)
 		r.message(vip, 80, 100)
-		r.expect(vip, port, PortReport{Failed: 1, Listener: Listens})
+		r.expect(vip, port, PortReport{Completed: 2, Listener: Listens})
 	})
 }
 

@@ -32,13 +32,23 @@ func TestSilenceFailsOnlyWhereAnAnswerIsDue(t *testing.T) {
 			listed: PortReport{Completed: 1, Failed: 1}, unlisted: PortReport{Completed: 1},
 		},
 		{name: "no socket", closed: true, script: arrives + "3000", listed: PortReport{Failed: 1}},
-		{name: "the health check expects an answer", checked: true, script: arrives + "3000", listed: PortReport{Failed: 1}},
+		{name: "the health check expects an answer", checked: true, script: arrives + "5100", listed: PortReport{Failed: 1, Silent: 1}},
+		{name: "an answer is due, and the firewall drops it", checked: true, script: "0 > -; 1100", listed: PortReport{Failed: 1}},
+		{name: "an answer is due, and no socket", checked: true, closed: true, script: arrives + "1100", listed: PortReport{Failed: 1}},
 		{
-			name: "has answered", script: arrives + "2 < -; 500 > -; 501 delivered; 3000",
-			listed: PortReport{Completed: 1, Failed: 1}, unlisted: PortReport{Completed: 1},
+			name: "a login takes 4 s", checked: true, script: arrives + "4000 < -; 9000",
+			listed: PortReport{Completed: 1}, unlisted: PortReport{Completed: 1},
 		},
 		{
-			name: "has answered late", script: arrives + "600 < -; 700 > -; 701 delivered; 3000",
+			name: "a login takes 12 s", checked: true, script: arrives + "12000 < -; 13000",
+			listed: PortReport{Completed: 1, Failed: 1, Silent: 1}, unlisted: PortReport{Completed: 1},
+		},
+		{
+			name: "a trap after an acknowledged inform", script: arrives + "2 < -; 500 > -; 501 delivered; 9000",
+			listed: PortReport{Completed: 2}, unlisted: PortReport{Completed: 2},
+		},
+		{
+			name: "dropped just after an answer", script: "0 > -; 1 < -; 2 > -; 3 delivered; 3000",
 			listed: PortReport{Completed: 1, Failed: 1}, unlisted: PortReport{Completed: 1},
 		},
 		{name: "has only sent by itself", script: "0 < -; 1 > -; 2 delivered; 3000", listed: PortReport{Completed: 1}},

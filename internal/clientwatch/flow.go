@@ -9,7 +9,7 @@ import (
 
 const (
 	answerTimeout = 300 * time.Millisecond  // for this host's SYN-ACK, or its refusal of a datagram
-	clientTimeout = time.Second             // for the client's next segment, or the reply to a UDP request
+	clientTimeout = time.Second             // for the client's next segment, or for a datagram to reach its server
 	repeatTimeout = 1300 * time.Millisecond // by then either side has repeated a SYN that was lost (RFC 6298, 2.1)
 	waitingAfter  = time.Second             // a server that sends nothing for so long leaves its client waiting
 	recent        = 2 * time.Second         // a connection is counted for so long after its last packet
@@ -355,6 +355,9 @@ func (f *flow) fail() {
 		}
 		if f.misaddressed {
 			f.counts().Misaddressed++
+		}
+		if f.isLeftUnanswered() {
+			f.counts().Silent++
 		}
 		if !f.udp && f.attempt == requested && !f.down.hasAcked {
 			f.noteIgnored()

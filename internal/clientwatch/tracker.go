@@ -14,7 +14,7 @@ import (
 
 const (
 	maxFlows = 1 << 15
-	// longMemory is how long an idle flow is remembered while there is room, so that its retransmissions are recognised.
+	// longMemory is how long an idle flow is remembered while there is room, so that a retransmission or a late answer is recognised.
 	longMemory = 15 * time.Second
 	// maxAckDelay is how long after a segment its acknowledgement may come (RFC 9293, 3.8.6.3).
 	maxAckDelay = 500 * time.Millisecond
@@ -32,11 +32,16 @@ type tracker struct {
 	flows    map[uint64]*flow // by a keyed hash, so that no client's address is kept
 	asked    map[uint64]*flow // the recent attempts at listed UDP ports, by portKey
 
-	oneWay []capture.Datagram // the attempts at one-way ports since the last call of noteDeliveries
+	// These are the UDP attempts since the last call of noteDeliveries.
+	followed []capture.Datagram
+	answered map[*flow]int // those that were answered before their delivery was read
 }
 
 func newTracker(vips vipTable, salt uint32, pacer *pacer) *tracker {
-	return &tracker{vips: vips, salt: salt, pacer: pacer, seed: maphash.MakeSeed(), flows: map[uint64]*flow{}, asked: map[uint64]*flow{}}
+	return &tracker{
+		vips: vips, salt: salt, pacer: pacer, seed: maphash.MakeSeed(),
+		flows: map[uint64]*flow{}, asked: map[uint64]*flow{}, answered: map[*flow]int{},
+	}
 }
 
 // watch replaces the VIPs, and forgets the flows of those that have ended or restarted.
@@ -76,7 +81,7 @@ func (t *tracker) resample(next sampling, now time.Time) {
 // judgeAttempts counts the attempts that were overdue at a time up to which no packet was missed.
 func (t *tracker) judgeAttempts(at time.Time) {
 	for _, f := range t.flows {
-		f.settleOneWay(at)
+		f.settleDatagram(at)
 		f.expire(at)
 	}
 }
@@ -122,7 +127,7 @@ func (t *tracker) checkSource(p *capture.Packet) {
 		return
 	}
 	if own := t.flows[t.key(p.Src, p.Dst, p.Protocol)]; own == nil || own.attemptAt.IsZero() {
-		f.noteMisaddressed()
+		f.misaddressed = true // The attempt fails only when its time is up: the client may have asked both addresses from one socket.
 	}
 }
 
@@ -181,41 +186,48 @@ func (t *tracker) clientPacket(p *capture.Packet, dir direction, id flowID, clie
 	}
 	wasPending := f.isPending()
 	f.packet(p, dir, now)
+	if f.udp && wasPending && !f.isPending() && f.delivery != local {
+		t.answered[f]++
+	}
 	if !f.udp || wasPending || !f.isPending() {
 		return
 	}
 	if id.port.Number != 0 {
 		t.asked[t.portKey(id.server, client)] = f
 	}
-	if f.isOneWay() {
+	if !f.vip.direct {
 		t.follow(f, capture.Datagram{Src: client, Dst: id.server})
 	}
 }
 
 // follow has noteDeliveries look for a datagram, unless too many are waiting for that.
 func (t *tracker) follow(f *flow, datagram capture.Datagram) {
-	if len(t.oneWay) == maxLookups {
+	if len(t.followed) == maxLookups {
 		f.delivery = unchecked
 		return
 	}
-	t.oneWay = append(t.oneWay, datagram)
+	t.followed = append(t.followed, datagram)
 }
 
 // noteDeliveries records the datagrams that this host has delivered locally, which must have been seen on a link before.
-// It asks isPassedOn about the other new datagrams to one-way ports.
+// It asks isPassedOn about the other new datagrams.
 func (t *tracker) noteDeliveries(delivered []capture.Datagram, isPassedOn func(capture.Datagram) bool) {
 	flowOf := func(d capture.Datagram) *flow { return t.flows[t.key(d.Dst, d.Src, unix.IPPROTO_UDP)] }
 	for _, datagram := range delivered {
-		if f := flowOf(datagram); f != nil && f.delivery != passedOn {
+		switch f := flowOf(datagram); {
+		case t.answered[f] > 0: // This delivery says nothing about the flow's next attempt.
+			t.answered[f]--
+		case f != nil && f.delivery != passedOn:
 			f.delivery = local
 		}
 	}
-	for _, datagram := range t.oneWay {
+	for _, datagram := range t.followed {
 		if f := flowOf(datagram); f != nil && f.isPending() && f.delivery == onLink && isPassedOn(datagram) {
 			f.delivery = passedOn
 		}
 	}
-	t.oneWay = nil
+	t.followed = nil
+	clear(t.answered)
 }
 
 func phaseOf(p *capture.Packet, dir direction) phase {
@@ -254,12 +266,12 @@ func (t *tracker) rejected(quoted *capture.Packet) {
 func (t *tracker) count(now time.Time) {
 	crowded := len(t.flows) > maxFlows/2
 	for key, f := range t.flows {
-		f.settleOneWay(now)
+		f.settleDatagram(now)
 		f.expire(now)
 		idle := now.Sub(f.last)
 		if idle < recent {
 			f.countConnection(now)
-		} else if crowded || idle >= longMemory || !f.mayRetransmit() {
+		} else if crowded || idle >= longMemory || (!f.mayRetransmit() && !f.awaitsAnswer()) {
 			delete(t.flows, key)
 		}
 	}

@@ -62,8 +62,7 @@ func (w *Watcher) Collect() Reports {
 // Run watches until ctx ends, in the network namespace of its thread. If the kernel refuses
 // the capture, the reports say so, and Run goes on.
 func (w *Watcher) Run(ctx context.Context) error {
-	answering := answeringPorts{}
-	sessions := []*session{newSession(w.log, closeWatch(), answering), newSession(w.log, lightLook(), answering)}
+	sessions := []*session{newSession(w.log, closeWatch()), newSession(w.log, lightLook())}
 	for {
 		select {
 		case <-ctx.Done():
@@ -81,7 +80,7 @@ func (w *Watcher) Run(ctx context.Context) error {
 			}
 			w.publish(s.step(requests))
 			if len(s.vips) == 0 { // The next watch begins without what this one has cached.
-				sessions[i] = newSession(w.log, s.effort, answering)
+				sessions[i] = newSession(w.log, s.effort)
 			}
 		}
 	}
@@ -143,6 +142,7 @@ func (r Report) including(earlier Report) Report {
 		sum.Refused += before.Refused
 		sum.Repeated += before.Repeated
 		sum.Misaddressed += before.Misaddressed
+		sum.Silent += before.Silent
 		sum.Connected = sum.Connected || before.Connected
 		sum.Ignored = sum.Ignored || before.Ignored
 		sum.Direct = sum.Direct || before.Direct
@@ -158,9 +158,8 @@ type vip struct {
 	ports  map[Port]*PortReport // the counts for the next report, of each listed port and of Port{}
 	fresh  bool                 // not yet reported
 
-	answersDue []uint16       // see Request.AnswersDue
-	answering  answeringPorts // shared by all watches
-	listeners  *listeners     // of the whole host
+	answersDue []uint16   // see Request.AnswersDue
+	listeners  *listeners // of the whole host
 
 	packets      bool
 	reached      bool // a packet has arrived since the watch began
@@ -182,7 +181,7 @@ type vip struct {
 func newVIP(prefix netip.Prefix, request Request, now time.Time) *vip {
 	v := &vip{
 		prefix: prefix, mode: request.Mode, ports: map[Port]*PortReport{{}: {}}, fresh: true, gaplessSince: now,
-		answersDue: request.AnswersDue, answering: answeringPorts{}, listeners: &listeners{}, served: map[Port]bool{},
+		answersDue: request.AnswersDue, listeners: &listeners{}, served: map[Port]bool{},
 	}
 	for _, port := range request.Ports {
 		if port.Number != 0 {
@@ -268,14 +267,13 @@ type session struct {
 	captured, passive []*vip // passive has those in the mode Sockets
 	tap               *tap
 	host              host
-	answering         answeringPorts
 
 	nextPoll, nextReport, nextPassive time.Time
 }
 
-func newSession(log *slog.Logger, e effort, answering answeringPorts) *session {
+func newSession(log *slog.Logger, e effort) *session {
 	return &session{
-		effort: e, vips: map[netip.Prefix]*vip{}, tap: &tap{log: log, effort: e}, host: host{log: log}, answering: answering,
+		effort: e, vips: map[netip.Prefix]*vip{}, tap: &tap{log: log, effort: e}, host: host{log: log},
 	}
 }
 
@@ -369,7 +367,6 @@ func (s *session) apply(requests map[netip.Prefix]Request, now time.Time) {
 		if isForSession && prefix.IsValid() {
 			s.host.nextDirect = time.Time{}
 			v := newVIP(prefix, request, now)
-			v.answering = s.answering
 			v.listeners = &s.host.listeners
 			s.vips[prefix] = v
 		}

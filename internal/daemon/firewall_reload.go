@@ -19,6 +19,7 @@ func (c excusedClients) Collect() clientwatch.Reports {
 				counts.Failed = 0
 				counts.Repeated = 0
 				counts.Misaddressed = 0
+				counts.Silent = 0
 				counts.Ignored = counts.Ignored && counts.Stalled > 0
 				report.Ports[port] = counts
 			}

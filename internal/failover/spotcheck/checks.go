@@ -82,11 +82,11 @@ func (c *Checks) Update(clock *timing.Clock, gaps []Gap) {
 		p.isLookedAt = clock.Elapsed(p.gapSince, probeDelay)
 		p.renew(clock, c.losses[gap.VIP])
 		c.ports[gap.Target] = p
-		if p.check.Verdict != "" {
+		if p.check.Verdict != "" || p.check.Symptom != "" {
 			all = append(all, p.check)
 		}
 	}
-	order := cluster.ClientVerdicts()
+	order := append(cluster.ClientVerdicts(), "")
 	slices.SortStableFunc(all, func(a, b cluster.SpotCheck) int {
 		return cmp.Compare(slices.Index(order, a.Verdict), slices.Index(order, b.Verdict))
 	})
@@ -109,6 +109,7 @@ func (c *Checks) Observe(vip netip.Prefix, r *clientwatch.Report, now time.Time)
 			continue
 		}
 		isFirst := p.watchedSince.IsZero()
+		lackedListener := p.lacksListener
 		p.record(r, &counts, now)
 		if p.gap.ProbesLost && !key.UDP {
 			l.record(r, &counts)
@@ -116,7 +117,7 @@ func (c *Checks) Observe(vip netip.Prefix, r *clientwatch.Report, now time.Time)
 		clock := timing.At(now)
 		verdict := p.judge(&clock, l)
 		isDueSooner := timing.Earliest(clock.Deadline(), p.deadline) != p.deadline
-		if isFirst || isDueSooner || verdict != p.check.Verdict {
+		if isFirst || isDueSooner || p.lacksListener != lackedListener || verdict != p.check.Verdict {
 			changed = true
 		}
 	}

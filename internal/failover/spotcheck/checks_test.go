@@ -135,6 +135,14 @@ func TestVerdicts(t *testing.T) {
 		"a busy port falls silent": {tcp, phases{{30, 1, served}, {13, 0, counts{}}}, []string{"served", "-"}},
 		"a client every 25 s":      {tcp, phases{{600, 25, served}}, []string{"served"}},
 		"UDP gets no answer":       {udp, phases{{10, 1, counts{Failed: 1}}}, []string{"failing:unanswered"}},
+		"junk at a quiet UDP port": {udp, phases{{600, 1, counts{Failed: 3, Silent: 3}}}, []string{}},
+		"junk and lost probes": {
+			Gap{Target: udp.Target, ProbesLost: true}, phases{{10, 1, counts{Failed: 1, Silent: 1}}}, []string{"failing:unanswered"},
+		},
+		"slow logins": {udp, phases{{8, 2, counts{Failed: 1, Silent: 1}}, {8, 2, served}}, []string{"served"}},
+		"no listener and no client": {
+			lost, phases{{3, 1, counts{Listener: clientwatch.NoListener}}, {1, 1, counts{Listener: clientwatch.Listens}}}, []string{":no-listener", "-"},
+		},
 		"UDP from a wrong address": {udp, phases{{10, 3, counts{Failed: 1, Misaddressed: 1}}}, []string{"failing:wrong-source"}},
 		"nothing arrives":          {lost, phases{{7, 0, counts{}}, {1, 1, served}}, []string{"cut-off", "served"}},
 		"clients refute the loss":  {lost, phases{{1, 1, served}, {600, 0, counts{}}}, []string{"served", "-"}},

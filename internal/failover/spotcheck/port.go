@@ -84,8 +84,17 @@ func (p *port) record(r *clientwatch.Report, counts *clientwatch.PortReport, now
 	case failed > 0:
 		p.hasConnections = counts.Connected
 	}
-	p.recordFailures(counts, now)
+	p.recordFailures(p.withoutJunk(*counts), now)
 	p.recordSuccesses(counts, now)
+}
+
+// withoutJunk leaves out the datagrams that have reached the server and got no answer, unless the probes are lost too.
+// The health checks show that the server answers a proper request, so those may be a scanner's.
+func (p *port) withoutJunk(counts clientwatch.PortReport) *clientwatch.PortReport {
+	if !p.gap.ProbesLost {
+		counts.Failed -= counts.Silent
+	}
+	return &counts
 }
 
 func (p *port) recordFailures(counts *clientwatch.PortReport, now time.Time) {
@@ -156,12 +165,15 @@ func (p *port) renew(clock *timing.Clock, l *loss) {
 	clock.WakeAt(p.deadline)
 
 	check := cluster.SpotCheck{ClientEvidence: p.check.ClientEvidence, OneWay: p.gap.OneWay}
-	if verdict != p.check.Verdict {
+	if verdict != p.check.Verdict || verdict == "" {
 		check.ClientEvidence = cluster.ClientEvidence{VIP: p.gap.VIP, Port: p.gap.Port.Number, UDP: p.gap.Port.UDP, Verdict: verdict}
 		p.count(&check, l, clock.Now)
 	}
-	if verdict == cluster.ClientsFailing {
+	switch {
+	case verdict == cluster.ClientsFailing:
 		check.Symptom = p.symptom
+	case p.lacksListener && p.gap.ProbesLost:
+		check.Symptom = cluster.SymptomNoListener
 	}
 	p.check = check
 }
