@@ -35,6 +35,8 @@ type Result struct {
 
 	// Full is set, with Degraded, when the target works but has no room for further clients.
 	Full bool `json:"-"`
+	// MayHang is set, with Full, when nothing shows that the target still works, so that it may be hung instead.
+	MayHang bool `json:"-"`
 
 	// Warning is set when a command exited with status 1 and this counted as OK.
 	Warning bool `json:"warning,omitempty"`
@@ -132,6 +134,7 @@ type Event struct {
 	State       State
 	Degraded    bool      // Up, but needs attention
 	Full        bool      // Degraded, because the latest probe has found the target full
+	MayHang     bool      // Full, or else hung: the probe cannot tell
 	Maintenance bool      // its maintenance file exists
 	Blind       bool      // this host cannot probe, so the state is unchanged
 	At          time.Time // end of the deciding probe, or when the counts were evaluated

@@ -12,14 +12,15 @@ type evaluator struct {
 	reportedState
 	warned      bool   // the last success was degraded
 	foundFull   bool   // the last conclusive result was "full"
+	foundIdle   bool   // that result could not rule out a hang
 	blindReason string // why this host cannot probe
 	detail      string // from the last result, or the last counts that had one
 }
 
 // reportedState is the visible state of a check. Each change of it is an Event.
 type reportedState struct {
-	state                              State
-	degraded, full, maintenance, blind bool
+	state                                       State
+	degraded, full, mayHang, maintenance, blind bool
 }
 
 // criteria are the settings by which a check is evaluated.
@@ -90,6 +91,7 @@ func (e *evaluator) observe(res Result) {
 	case !e.criteria.passive:
 		e.base.observe(res)
 		e.foundFull = res.OK && res.Full
+		e.foundIdle = res.MayHang
 		c := Counts{Fail: 1}
 		if res.OK {
 			c = Counts{OK: 1, Latency: res.Took}
@@ -149,6 +151,7 @@ func (e *evaluator) decide() {
 	}
 	e.degraded = e.state == Up && (e.warned || (e.slow != nil && e.slow.slow))
 	e.full = e.state == Up && e.foundFull
+	e.mayHang = e.full && e.foundIdle
 }
 
 // needsFastInterval reports whether fast_interval applies: the state is Unknown, or results contradict it. It never

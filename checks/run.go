@@ -246,7 +246,7 @@ func (r *Runner) report(e *entry, at time.Time) {
 		r.outbox = append(r.outbox, e)
 	}
 	e.event = &Event{
-		ID: e.spec.ID, State: is.state, Degraded: is.degraded, Full: is.full, Maintenance: is.maintenance, Blind: is.blind,
+		ID: e.spec.ID, State: is.state, Degraded: is.degraded, Full: is.full, MayHang: is.mayHang, Maintenance: is.maintenance, Blind: is.blind,
 		At: at, Why: e.judge.why(), Result: last, LastGood: e.lastGood, Onset: e.onset,
 	}
 	async.Signal(r.wakeUp)

@@ -177,6 +177,13 @@ func (p *serverPort) ignoresClients(patience time.Duration) bool {
 	return p.unreadFor > 0 && p.unreadFor <= p.idle && p.idle >= patience
 }
 
+// hasServedDuring reports whether the server has recently read or written while a new connection was waiting, which a
+// hung server cannot have done. Activity within patience counts in any case.
+func (p *serverPort) hasServedDuring(wait, patience time.Duration) bool {
+	const recently = 10 * time.Second // It outlasts the pauses of quiet terminals.
+	return p.accepted > 0 && p.idle < max(patience, min(wait, recently))
+}
+
 // serverDump has the listening ports of this host.
 type serverDump struct {
 	ports   map[uint16]*serverPort
@@ -206,22 +213,25 @@ func dumpServers(limit time.Duration) serverDump {
 
 // judge decides whether a server is full or hung. It has a result only if the accept queue is stuck,
 // which means that the queue overflows or that a connection has waited in it for patience.
-// A server that still accepts connections, such as one with a rate limit, is never hung.
+// A server that still accepts connections, such as one with a rate limit, is never hung. One whose clients are all
+// silent may be either, and keeps its route like a full one.
 func (d serverDump) judge(server sockets.Server, queue acceptQueue, accepts bool, patience time.Duration) (res checks.Result, stuck bool) {
 	own := d.ports[server.Address.Port()]
 	if !queue.overflows && own.longestWait < patience {
 		return res, false
 	}
 	busy := d.busyPort(own, queue.backlog, patience)
+	works := busy != nil && busy.hasServedDuring(own.longestWait, patience) && !busy.ignoresClients(patience)
 	switch {
-	case accepts:
+	case accepts, works:
+		return fullResult(server, queue.String()), true
 	case d.partial: // a working connection may be in the rest of the dump
 	case busy == nil:
 		return hungResult(server, fmt.Sprintf("it has no clients and accepts none; %s", queue)), true
 	case busy.ignoresClients(patience):
 		return hungResult(server, fmt.Sprintf("it has served no client for %s; %s", busy.idle.Round(100*time.Millisecond), queue)), true
 	}
-	return fullResult(server, queue.String()), true
+	return fullOrHungResult(server, queue.String()), true
 }
 
 // busyPort returns the port whose clients explain why own accepts no more, or nil. A limit may cover

@@ -107,12 +107,14 @@ func TestJudgeBacklog(t *testing.T) {
 		served    = tcpSocket{Owned: true, SinceSent: patience / 2, SinceReceived: time.Minute}
 		uploading = tcpSocket{Owned: true, SinceSent: time.Minute, SinceReceived: patience / 2}
 		quiet     = tcpSocket{Owned: true, SinceSent: time.Minute, SinceReceived: time.Minute}
+		pausing   = tcpSocket{Owned: true, SinceSent: 4 * time.Second, SinceReceived: 4 * time.Second}
 		asking    = tcpSocket{Owned: true, SinceSent: time.Minute, SinceReceived: time.Millisecond, Unread: 10}
 		ignored   = tcpSocket{Owned: true, SinceSent: time.Minute, SinceReceived: patience / 4, Unread: 10}
 		throttled = tcpSocket{Owned: true, SinceSent: time.Hour, SinceReceived: time.Hour, Unread: 10}
 		abandoned = tcpSocket{Owned: true, SinceSent: time.Minute, SinceReceived: time.Minute, Unread: 1, State: sockets.CloseWait}
 	)
-	const full, noClients, noService = "is full", "hangs: it has no clients", "hangs: it has served no client for 1m0s"
+	const full, either = "is full: ", "is full or hangs: "
+	const noClients, noService = "hangs: it has no clients", "hangs: it has served no client for 1m0s"
 	for name, tt := range map[string]struct {
 		own, other         []tcpSocket
 		overflows, partial bool
@@ -122,20 +124,22 @@ func TestJudgeBacklog(t *testing.T) {
 		"a short wait":                      {own: []tcpSocket{fresh, served}},
 		"a long wait":                       {own: []tcpSocket{waiting, served}, want: full},
 		"an overflow":                       {own: []tcpSocket{fresh, served}, overflows: true, want: full},
-		"quiet clients":                     {own: []tcpSocket{waiting, quiet}, want: full},
-		"a request in flight":               {own: []tcpSocket{waiting, asking}, want: full},
+		"quiet clients":                     {own: []tcpSocket{waiting, quiet}, want: either},
+		"served while others wait":          {own: []tcpSocket{{SinceSent: 5 * time.Second}, pausing}, want: full},
+		"served only before they came":      {own: []tcpSocket{waiting, pausing}, want: either},
+		"a request in flight":               {own: []tcpSocket{waiting, asking}, want: either},
 		"one slow client":                   {own: []tcpSocket{waiting, ignored, served}, want: full},
 		"clients that only send":            {own: []tcpSocket{waiting, ignored, uploading}, want: full},
-		"back pressure":                     {own: []tcpSocket{waiting, throttled, quiet}, want: full},
+		"back pressure":                     {own: []tcpSocket{waiting, throttled, quiet}, want: either},
 		"unread requests":                   {own: []tcpSocket{waiting, throttled, ignored, quiet}, other: []tcpSocket{served}, want: noService},
-		"an incomplete dump":                {own: []tcpSocket{waiting, ignored}, partial: true, want: full},
+		"an incomplete dump":                {own: []tcpSocket{waiting, ignored}, partial: true, want: either},
 		"no clients":                        {own: []tcpSocket{waiting}, other: []tcpSocket{served}, want: noClients},
 		"a rate limit":                      {own: []tcpSocket{waiting}, accepts: true, want: full},
 		"a queue of reset connections":      {overflows: true, want: noClients},
 		"clients that gave up":              {own: []tcpSocket{waiting, abandoned}, want: noClients},
-		"filled by clients that gave up":    {own: []tcpSocket{waiting, abandoned, abandoned, abandoned}, want: full},
+		"filled by clients that gave up":    {own: []tcpSocket{waiting, abandoned, abandoned, abandoned}, want: either},
 		"a global limit":                    {own: []tcpSocket{waiting}, other: []tcpSocket{waiting, served}, want: full},
-		"a global limit without new client": {own: []tcpSocket{waiting}, other: []tcpSocket{quiet, quiet, quiet}, want: full},
+		"a global limit without new client": {own: []tcpSocket{waiting}, other: []tcpSocket{quiet, quiet, quiet}, want: either},
 		"hung at a global limit":            {own: []tcpSocket{waiting}, other: []tcpSocket{waiting, ignored}, want: noService},
 	} {
 		dump := serverDump{ports: map[uint16]*serverPort{443: {}, 80: {}}, partial: tt.partial}
@@ -146,8 +150,9 @@ func TestJudgeBacklog(t *testing.T) {
 		}
 		server := sockets.Server{Address: netip.MustParseAddrPort("10.0.0.1:443")}
 		res, stuck := dump.judge(server, acceptQueue{waiting: 1, backlog: 3, overflows: tt.overflows}, tt.accepts, patience)
-		isFull := tt.want == full
-		if stuck != (tt.want != "") || !strings.Contains(res.Detail, tt.want) || res.OK != isFull || res.Full != isFull {
+		isFull := tt.want == full || tt.want == either
+		if stuck != (tt.want != "") || !strings.Contains(res.Detail, tt.want) || res.OK != isFull || res.Full != isFull ||
+			res.MayHang != (tt.want == either) {
 			t.Errorf("%s: stuck is %v with %+v, want %q", name, stuck, res, tt.want)
 		}
 	}

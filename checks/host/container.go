@@ -89,6 +89,9 @@ func (g *guard) judgeContainerQueue(_ context.Context, t checks.Target) (res che
 	if sign := look.signOfHang(previous); sign != "" {
 		return hungResult(g.server, sign+"; "+waiting), true
 	}
+	if !look.queue.hasAdvancedSince(&previous.queue) { // The kernel of a hung server sends segments too.
+		return fullOrHungResult(g.server, waiting), true
+	}
 	return fullResult(g.server, waiting), true
 }
 

@@ -140,6 +140,15 @@ func fullResult(server sockets.Server, evidence string) checks.Result {
 	return checks.Result{OK: true, Degraded: true, Full: true, Detail: fmt.Sprintf("%s is full: %s", describe(server), evidence)}
 }
 
+// fullOrHungResult is for a server that accepts no connection, and whose clients ask nothing that it could answer.
+func fullOrHungResult(server sockets.Server, evidence string) checks.Result {
+	const format = "%s is full or hangs: %s, and no client is seen to be served; a haproxy check on HAProxy's socket can tell which"
+	res := fullResult(server, evidence)
+	res.MayHang = true
+	res.Detail = fmt.Sprintf(format, describe(server), evidence)
+	return res
+}
+
 func hungResult(server sockets.Server, evidence string) checks.Result {
 	return checks.Failf(checks.CauseTimeout, "%s hangs: %s", describe(server), evidence).Result("")
 }

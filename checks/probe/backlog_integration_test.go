@@ -148,7 +148,7 @@ func TestBacklogOfFullHAProxy(t *testing.T) {
 		health        string
 	}{
 		"frontend maxconn": {100, "ok: HTTP status 200..."},
-		"global maxconn":   {proxyMaxconn, "degraded: the server at port 8404 is full: 1 waiting in the accept queue, backlog 8"},
+		"global maxconn":   {proxyMaxconn, "degraded: the server at port 8404 is full...: 1 waiting in the accept queue, backlog 8..."},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inNamespace(t, func(t *testing.T) {
@@ -160,7 +160,7 @@ func TestBacklogOfFullHAProxy(t *testing.T) {
 				waiting := p.connect(proxyMaxconn + 1)
 				time.Sleep(shortLimit)
 				const full = "degraded: the server at port 8001 is full: 9 waiting in the accept queue, backlog 8"
-				wantOutcome(t, p.probe(p.tcp), full) // with quiet terminals
+				wantOutcome(t, p.probe(p.tcp), "degraded: the server at port 8001 is full or hangs: 9 waiting...a haproxy check...") // quiet terminals
 				p.request(true)
 				wantOutcome(t, p.probe(p.prober(&tcpOptions{Expect: "x"}, "::1", 8001, host.Backlog{})), full)
 				wantOutcome(t, p.probe(p.prober(&tcpOptions{}, "127.0.0.1", 8001, nil)), "timeout: no answer within 300ms...")

@@ -105,6 +105,7 @@ type Check struct {
 	State       checks.State
 	Degraded    bool
 	Full        bool
+	MayHang     bool
 	Maintenance bool
 	Detail      string
 	Blind       time.Time // when this host became unable to probe; zero while it can
@@ -112,7 +113,7 @@ type Check struct {
 
 // CheckOf converts a health check event to a Check.
 func CheckOf(e checks.Event) Check {
-	c := Check{State: e.State, Degraded: e.Degraded, Full: e.Full, Maintenance: e.Maintenance, Detail: e.Why}
+	c := Check{State: e.State, Degraded: e.Degraded, Full: e.Full, MayHang: e.MayHang, Maintenance: e.Maintenance, Detail: e.Why}
 	if e.Blind {
 		c.Blind = e.At
 	}
