@@ -1,5 +1,7 @@
 package alarm
 
+import "slices"
+
 // Relation says what an alarm must have in common with its cause.
 type Relation uint8
 
@@ -45,4 +47,13 @@ func causesOfImpairedService() []Rule {
 		{InvolvedNode, []string{"node-dead"}},
 		{SameService, []string{"stepped-down", "route-refused", "cannot-serve", "route-gone"}},
 	}
+}
+
+// IsOutage reports whether the alarms of a code say that the clients of one service fail.
+func IsOutage(code string) bool { return slices.Contains(serviceOutage().Codes, code) }
+
+// CausesFailover reports whether the alarms of a code name a fault of one node for which its services move to another.
+func CausesFailover(code string) bool {
+	ofOneService := []string{"cannot-serve", "stepped-down", "route-gone", "route-refused", "degraded", "group-check"}
+	return slices.Contains(ofOneService, code) || slices.Contains(nodeFault().Codes, code)
 }

@@ -360,6 +360,20 @@ func redundancyRows() []Row {
 					"然后执行 `rhid failback SERVICE`。",
 			},
 			Links: []string{"getting-started/failures.md#a-black-hole"},
+			Variants: []Variant{{
+				Cause: CauseHostFirewall, Grade: GradeProblem,
+				Command: "nft list ruleset # or iptables-save; on that node, admit the service's ports",
+				English: "The host's firewall drops new connections. Find the rule with `nft list ruleset` or `iptables-save` on that host, " +
+					"and admit the service's ports for the VIP. Then run `rhid failback` for the service.",
+				Chinese: "该主机的防火墙丢弃新连接。请在该主机上用 `nft list ruleset` 或 `iptables-save` 找到相应规则，为 VIP 放行服务的端口；" +
+					"然后执行 `rhid failback SERVICE`。",
+			}, {
+				Cause: CauseNoListener, Grade: GradeProblem,
+				Command: "ss -ltun # on that node, something must listen on the VIP or on all addresses",
+				English: "Nothing listens on a port of the service at that node. Start the server, or have it listen on the VIP or on all " +
+					"addresses.",
+				Chinese: "该节点上服务的某个端口没有监听。请启动服务器，或让它监听 VIP 或所有地址。",
+			}},
 		},
 		{
 			Code: "move-undone", Severity: Warning, Scope: ClusterWide, Headline: Healthy, FromDrift: true,
@@ -397,14 +411,15 @@ func redundancyRows() []Row {
 			Grade:   GradeWarning, Command: acceptFromNodes("udp", "{probe-port}"),
 			English: Text{
 				Title: "Probes are filtered",
-				Meaning: "Path probes or service probes are lost, but no client is seen to fail. rhid therefore notices fewer faults, and " +
-					"notices them later.",
+				Meaning: "Path probes or service probes are lost, but nothing shows that the service fails. rhid therefore notices fewer " +
+					"faults, and notices them later. Once new connections have completed, rare failures neither move the service nor page.",
 				Advice: "Let the probes through the firewalls, or set `cluster.path_probes: false`. If only a site's single node has lost " +
 					"them, test from that site, because its clients may fail too.",
 			},
 			Chinese: Text{
-				Title:   "探测被过滤",
-				Meaning: "路径探测或服务探测丢失，但未发现客户端失败。rhid 能发现的故障因此更少、更晚。",
+				Title: "探测被过滤",
+				Meaning: "路径探测或服务探测丢失，但没有迹象表明服务故障。rhid 能发现的故障因此更少、更晚。" +
+					"一旦有新连接建立成功，零星的失败既不会引起切换，也不会发出严重告警。",
 				Advice: "在防火墙上放行探测，或设置 `cluster.path_probes: false`。若只有某站点唯一的节点丢失探测，" +
 					"该站点的客户端也可能失败，请从那里测试。",
 			},
@@ -415,13 +430,14 @@ func redundancyRows() []Row {
 			Follows: causesOfImpairedService(),
 			Grade:   GradeProblem, Command: explainService,
 			English: Text{
-				Title:   "A port refuses connections",
-				Meaning: "A port in `ports` has refused every service probe since the daemon started.",
-				Advice:  "Start the listener on the VIP, or correct the service's `ports`.",
+				Title: "A port refuses connections",
+				Meaning: "A port in `ports` has refused every service probe since the daemon started, or the active node has no listener " +
+					"for it and no client has come.",
+				Advice: "Start the listener on the VIP, or correct the service's `ports`.",
 			},
 			Chinese: Text{
 				Title:   "端口拒绝连接",
-				Meaning: "自守护进程启动以来，`ports` 中的某个端口拒绝了所有服务探测。",
+				Meaning: "自守护进程启动以来，`ports` 中的某个端口拒绝了所有服务探测；或者主节点没有监听该端口，且没有客户端到来。",
 				Advice:  "在 VIP 上启动监听，或修正 `ports`。",
 			},
 		},
@@ -455,6 +471,13 @@ func redundancyRows() []Row {
 				Meaning: "某节点的心跳丢失。若有其他节点可用，则由它们接管其服务。",
 				Advice:  "先检查主机，再检查节点之间的网络。",
 			},
+			Variants: []Variant{{
+				Cause: CauseSiteLost, Grade: GradeProblem, Command: readRunbook,
+				EnglishTitle: "A site is lost", ChineseTitle: "站点失联",
+				English: "No node of that site responds, so check the site's power and network first. If the site is running, check the " +
+					"links and firewalls between the sites.",
+				Chinese: "该站点的所有节点都没有响应，请先检查站点的供电和网络。若站点仍在运行，请检查站点之间的链路和防火墙。",
+			}},
 		},
 		{
 			Code: "isolated", Severity: Warning, Scope: OneNode, Headline: Healthy, FromDrift: false,

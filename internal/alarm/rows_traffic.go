@@ -27,7 +27,7 @@ func trafficRows() []Row {
 				English: "The application is down, and the network is not at fault. Repair it, or correct the health check that " +
 					"`rhid explain` names. The route returns by itself.",
 				Chinese: "是应用本身故障，与网络无关。请修复应用，或修正 `rhid explain` 指出的健康检查。路由会自动恢复。",
-			}},
+			}, lostSiteVariant()},
 		},
 		{
 			Code: "all-down", Severity: Critical, Scope: ClusterWide, Headline: Outage, FromDrift: true,
@@ -76,7 +76,7 @@ func trafficRows() []Row {
 					"clients' connections failed, check the host's firewall and the listener. If no packet arrived, check the routers.",
 				Chinese: "路由正常，只是端口没有应答。`stepped-down` 告警给出了各节点看到的情况：若客户端的连接失败，" +
 					"请检查主机防火墙和监听；若没有报文到达，请检查路由器。",
-			}},
+			}, hostFirewallVariant(), noListenerVariant(), lostSiteVariant()},
 		},
 		{
 			Code: "clients-failing", Severity: Critical, Scope: ClusterWide, Headline: ClientsFail, FromDrift: false,
@@ -103,16 +103,25 @@ func trafficRows() []Row {
 			Follows: []Rule{{SameService, []string{"no-holder", "all-down"}}},
 			Grade:   GradeProblem, Command: explainService,
 			English: Text{
-				Title: "The proxy is full",
+				Title: "The proxy is full or hangs",
 				Meaning: "New connections fail because the listener's accept queue is full, or a health check finds the server full. " +
-					"Established connections work, so the service stays on the node.",
-				Advice: "Raise the proxy's connection limit, or shed load. A move would reset every connection and fill the next node.",
+					"The service stays on the node. If no client is seen to be served, the proxy may hang instead.",
+				Advice: "Ask the proxy whether it still works. If it answers, raise its connection limit or shed load. If it does not, " +
+					"restart it, or move the service with `rhid switch`. A `haproxy` check tells the two apart, and leaves a hung HAProxy.",
 			},
 			Chinese: Text{
-				Title:   "代理连接已满",
-				Meaning: "监听队列已满，或健康检查发现服务器已满，新连接失败。已建立的连接正常，因此服务不切换。",
-				Advice:  "提高代理的连接上限，或降低负载。切换会重置所有连接，并把下一个节点也占满。",
+				Title:   "代理连接已满或已挂起",
+				Meaning: "监听队列已满，或健康检查发现服务器已满，新连接失败。服务不切换。若看不到任何客户端得到服务，代理也可能已挂起。",
+				Advice: "先确认代理是否仍在工作。若有应答，请提高其连接上限或降低负载；若没有，请重启它，或用 `rhid switch` 迁走服务。" +
+					"`haproxy` 检查能区分这两种情况，并让服务离开已挂起的 HAProxy。",
 			},
+			Variants: []Variant{{
+				Cause: CauseFull, Grade: GradeProblem, Command: explainService,
+				EnglishTitle: "The proxy is full", ChineseTitle: "代理连接已满",
+				English: "The proxy still works, so raise its connection limit, or shed load. A move would reset every connection and " +
+					"fill the next node.",
+				Chinese: "代理仍在工作，请提高其连接上限，或降低负载。切换会重置所有连接，并把下一个节点也占满。",
+			}},
 			Links: []string{"how-to/health.md#a-full-server"},
 		},
 		{
@@ -183,20 +192,17 @@ func trafficRows() []Row {
 // failingClientVariants returns the advice for each way in which clients fail at a node.
 func failingClientVariants() []Variant {
 	return []Variant{
+		hostFirewallVariant(),
 		{
-			Cause: CauseHostFirewall, Grade: GradeProblem,
+			Cause: CauseEveryFirewall, Grade: GradeProblem,
 			Command: "nft list ruleset # or iptables-save; on each node, admit the port that the alarm names",
-			English: "SYNs arrive and the listener is there, so check the host's firewall. It must admit the port for the VIP, " +
-				"on the standbys too.",
-			Chinese: "SYN 已到达，监听也存在，请检查主机防火墙。它必须放行 VIP 的该端口，备用节点也一样。",
+			English: "The service stays, because every standby drops its standby probe too. Run `nft list ruleset` or `iptables-save` " +
+				"on each host, and admit the port for the VIP in the hosts' firewall. If a new allow list is meant to drop these " +
+				"clients, admit the nodes' probes in it.",
+			Chinese: "所有备节点也都丢弃备节点探测，因此服务不切换。请在每台主机上执行 `nft list ruleset` 或 `iptables-save`，" +
+				"并在主机防火墙中为 VIP 放行该端口。若新的白名单本就应丢弃这些客户端，请在其中放行各节点的探测。",
 		},
-		{
-			Cause: CauseNoListener, Grade: GradeProblem,
-			Command: "ss -ltun # on the active node, something must listen on the VIP or on all addresses",
-			English: "Nothing listens on the port at the VIP. Start the server, or have it listen on the VIP or on all addresses. " +
-				"If the port is wrong, correct `ports` or `udp_ports`.",
-			Chinese: "VIP 的该端口没有监听。请启动服务器，或让它监听 VIP 或所有地址。若端口有误，请修正 `ports` 或 `udp_ports`。",
-		},
+		noListenerVariant(),
 		{
 			Cause: CauseNoReturn, Grade: GradeProblem,
 			Command: "ip route # on the active node, follow the route back to the clients",
@@ -219,5 +225,35 @@ func failingClientVariants() []Variant {
 			Chinese: "UDP 服务器用主机自己的地址应答，客户端会丢弃这样的应答。请把它绑定到 VIP，或让它用被请求的地址应答。" +
 				"Unbound 需设置 `interface-automatic: yes`。",
 		},
+	}
+}
+
+func hostFirewallVariant() Variant {
+	return Variant{
+		Cause: CauseHostFirewall, Grade: GradeProblem,
+		Command: "nft list ruleset # or iptables-save; on each node, admit the port that the alarm names",
+		English: "SYNs arrive and the listener is there, so check the host's firewall with `nft list ruleset` or `iptables-save`. " +
+			"It must admit the port for the VIP, on the standbys too.",
+		Chinese: "SYN 已到达，监听也存在，请用 `nft list ruleset` 或 `iptables-save` 检查主机防火墙。它必须放行 VIP 的该端口，备用节点也一样。",
+	}
+}
+
+func noListenerVariant() Variant {
+	return Variant{
+		Cause: CauseNoListener, Grade: GradeProblem,
+		Command: "ss -ltun # on the active node, something must listen on the VIP or on all addresses",
+		English: "Nothing listens on the port at the VIP, as `ss -ltun` shows. Start the server, or have it listen on the VIP or on all " +
+			"addresses. If the port is wrong, correct `ports` or `udp_ports`.",
+		Chinese: "VIP 的该端口没有监听，可用 `ss -ltun` 确认。请启动服务器，或让它监听 VIP 或所有地址。若端口有误，请修正 `ports` 或 `udp_ports`。",
+	}
+}
+
+// lostSiteVariant is the advice for an outage while a whole site is silent.
+func lostSiteVariant() Variant {
+	return Variant{
+		Cause: CauseSiteLost, Grade: GradeProblem, Command: explainService,
+		English: "A whole site is lost, or the links to it are, so check its power and the WAN first. `rhid explain` shows why no " +
+			"remaining node serves the service.",
+		Chinese: "整个站点已失联，或通往它的链路已中断，请先检查其供电和广域网。`rhid explain` 会显示其余节点为何没有提供该服务。",
 	}
 }

@@ -24,6 +24,9 @@ const (
 	CauseNothingArrives Cause = "nothing-arrives" // neither probes nor clients arrive at the active node
 	CausePortsLost      Cause = "ports-lost"      // the route works, and only the service probes of some ports are lost
 	CauseChecksFail     Cause = "checks-fail"     // the health checks fail on every node
+	CauseEveryFirewall  Cause = "every-firewall"  // the firewalls of the active node and of every standby drop new connections
+	CauseFull           Cause = "full"            // the server accepts no more clients, and is seen not to hang
+	CauseSiteLost       Cause = "site-lost"       // no node of another site responds
 )
 
 // The causes of the cluster's problems. They have the values of cluster.ProblemCause.

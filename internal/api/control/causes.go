@@ -127,7 +127,7 @@ func (f *causeFinder) lostAddressCause(a *Alarm) int {
 }
 
 // isolationCause decides whether the alarm "isolated" is a cause or an effect. If the node is cut off, its isolation
-// explains the dead peers and its lost BGP sessions. Otherwise the node has survived its only peer, whose death is the cause.
+// explains the dead peers and its lost BGP sessions. Otherwise it has survived its only peer or the other sites, whose loss is the cause.
 func (f *causeFinder) isolationCause(a *Alarm) (cause int, decided bool) {
 	isolated := f.find(AlarmIsolated, "")
 	if len(isolated) == 0 {
@@ -145,6 +145,9 @@ func (f *causeFinder) isolationCause(a *Alarm) (cause int, decided bool) {
 }
 
 // isCutOff reports whether an isolated node has lost more than a single peer: several peers, or also a BGP neighbour.
+// Peers that are lost with their whole site show no fault at this node.
 func (f *causeFinder) isCutOff(isolated *Alarm) bool {
-	return len(f.find(AlarmNodeDead, "")) > 1 || len(f.find(AlarmNeighbourDown, "node "+f.node(isolated))) > 0
+	dead := f.find(AlarmNodeDead, "")
+	isLostAlone := func(i int) bool { return f.alarms[i].Cause != alarm.CauseSiteLost }
+	return (len(dead) > 1 && slices.ContainsFunc(dead, isLostAlone)) || len(f.find(AlarmNeighbourDown, "node "+f.node(isolated))) > 0
 }

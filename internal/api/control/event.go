@@ -18,12 +18,12 @@ type Event struct {
 	Drill   bool      `json:"drill,omitempty"` // caused by a drill, not by a fault
 
 	ServiceState ServiceState `json:"service_state,omitempty"` // when an alarm of the service began or ended
-	Alarm        *AlarmFields `json:"alarm,omitempty"`         // of an alarm's event; nil if a release before 0.6.0 recorded or passed it on
+	Alarm        *AlarmFields `json:"alarm,omitempty"`         // of an alarm or a failover; nil if a release before 0.6.0 recorded or passed it on
 
 	Shadow bool `json:"shadow,omitempty"` // in shadow mode: nothing was done
 
 	LastGood time.Time `json:"last_good,omitzero"` // the last good probe of a failed service, or the last heartbeat of a dead node
-	Onset    time.Time `json:"onset,omitzero"`     // when the service probably failed or recovered, which its checks confirm later
+	Onset    time.Time `json:"onset,omitzero"`     // when the service probably failed or recovered, or an alarm's fault began
 }
 
 // What a node's service events say about its own path and service probes.

@@ -35,12 +35,14 @@ func (s *Snapshot) Raised() []control.Alarm {
 			out = append(out, s.blockedStandbyAlarms(r)...)
 		}
 	}
+	s.blameLostSites(out)
 	for _, v := range s.VIPs {
 		out = append(out, vipAlarms(v, s.Now, s.keepalive())...)
 	}
+	out = s.addFullServers(out)
 	return slices.Concat(out, s.refusalAlarms(out), s.neighbourAlarms(), s.foreignRouteAlarms(), s.hostAlarms(), s.Alarms, s.dnsAlarms(),
 		s.linkAlarms(), s.degradedAlarms(), blindAlarm(s.Checks), s.clusterAlarms(), s.driftAlarms(), s.forwardingAlarms(), s.groupAlarms(),
-		s.neverReachedAlarms(), s.fullServerAlarms(out))
+		s.neverReachedAlarms())
 }
 
 // alarmAt returns an alarm about one node's part in a service.
@@ -216,11 +218,9 @@ func (s *Snapshot) clusterAlarms() []control.Alarm {
 		return nil
 	}
 	var out []control.Alarm
-	for _, n := range s.View.Nodes {
-		if n.Liveness == cluster.Dead {
-			out = append(out, control.Alarm{
-				Code: control.AlarmNodeDead, What: n.Name, AffectedNode: n.Name, Since: n.Since, Detail: "stopped responding",
-			})
+	for i := range s.View.Nodes {
+		if n := &s.View.Nodes[i]; n.Liveness == cluster.Dead {
+			out = append(out, s.deadNodeAlarm(n))
 		}
 	}
 	for _, p := range s.View.Problems {

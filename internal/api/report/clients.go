@@ -29,22 +29,32 @@ func (s *Snapshot) clients(r *Service) (all []control.Clients) {
 // clientAlarms returns the alarms about a node's failing clients. They are raised whether or not a move can help.
 // If every other node has failed too, they blame no single node.
 func clientAlarms(r *Service, w *delivery.Witness, all []delivery.Witness) (alarms []control.Alarm) {
-	add := func(code string, verdict cluster.ClientVerdict) {
-		seen, cause := describeClients(w, verdict)
-		if seen == nil {
-			return
-		}
-		a := alarmAt(r, w.Name, code, r.ClientsSince, "at "+w.Name+", "+strings.Join(seen, "; and ")+describeCause(cause, "; "))
-		if others := failedAlike(r, w, all); others != nil && verdict == cluster.ClientsFailing {
+	if seen, cause := describeClients(w, cluster.ClientsFailing); seen != nil {
+		a := alarmAt(r, w.Name, control.AlarmClientsFailing, r.ClientsSince, "at "+w.Name+", "+strings.Join(seen, "; and "))
+		a.Detail += describeCause(cause, "; ")
+		mayBeFirewall := cause == "" || cause == alarm.CauseHostFirewall || cause == alarm.CauseUnanswered
+		if others := failedAlike(r, w, all); others != nil {
 			const format = "it has failed on every node, so look for a common cause; now %s; rhid failback tries the nodes again"
-			a = r.Alarm(code, r.ClientsSince, fmt.Sprintf(format, a.Detail))
+			a = r.Alarm(a.Code, r.ClientsSince, fmt.Sprintf(format, a.Detail))
 			a.InvolvedNodes = slices.Sorted(slices.Values(append(others, w.Name)))
+		} else if standbys := droppingStandbys(r, w, all); standbys != nil && mayBeFirewall {
+			a.Detail += "; it stays there, because the hosts' firewall also drops the standby probe at " + strings.Join(standbys, ", ")
+			a.InvolvedNodes = standbys
+			cause = alarm.CauseEveryFirewall
 		}
 		a.Cause = cause
 		alarms = append(alarms, a)
 	}
-	add(control.AlarmClientsFailing, cluster.ClientsFailing)
-	add(control.AlarmProxyFull, cluster.ClientsOverloaded)
+	if seen, _ := describeClients(w, cluster.ClientsOverloaded); seen != nil {
+		a := alarmAt(r, w.Name, control.AlarmProxyFull, r.ClientsSince, "at "+w.Name+", "+strings.Join(seen, "; and "))
+		isServed := func(e cluster.ClientEvidence) bool {
+			return e.Verdict == cluster.ClientsOverloaded && e.Working+e.Completed > 0
+		}
+		if slices.ContainsFunc(w.State.Clients, isServed) {
+			a.Cause = alarm.CauseFull
+		}
+		alarms = append(alarms, a)
+	}
 	return alarms
 }
 
@@ -53,7 +63,7 @@ func clientAlarms(r *Service, w *delivery.Witness, all []delivery.Witness) (alar
 func describeClients(w *delivery.Witness, verdict cluster.ClientVerdict) (seen []string, cause alarm.Cause) {
 	for _, e := range w.State.Clients {
 		if e.Verdict == verdict {
-			seen = append(seen, fmt.Sprintf("%s, %s", e.VIP, e))
+			seen = append(seen, describeFailure(&e))
 		}
 	}
 	for _, check := range w.State.SpotChecks {
@@ -62,10 +72,19 @@ func describeClients(w *delivery.Witness, verdict cluster.ClientVerdict) (seen [
 		}
 		cause = cmp.Or(cause, alarm.Cause(check.Symptom))
 		if w.WatchVerdict(&check) != verdict {
-			seen = append(seen, fmt.Sprintf("%s, %s", check.VIP, check.ClientEvidence))
+			seen = append(seen, describeFailure(&check.ClientEvidence))
 		}
 	}
 	return seen, cause
+}
+
+// describeFailure gives the counts of a port whose clients fail. The verdict outlasts the period of the counts, so these
+// may have no failure in them.
+func describeFailure(e *cluster.ClientEvidence) string {
+	if e.Attempts == e.Completed && e.Stalled == 0 {
+		return fmt.Sprintf("%s, the last client that tried has failed (%s)", e.VIP, e)
+	}
+	return fmt.Sprintf("%s, %s", e.VIP, e)
 }
 
 // failedAlike returns the other live nodes of the service's order, if each of them has stepped down, lacks a listener or
@@ -85,42 +104,76 @@ func failedAlike(r *Service, failing *delivery.Witness, all []delivery.Witness) 
 	return others
 }
 
-// fullServerAlarms returns proxy-full for each service that this node announces while a health check finds its server full.
+// addFullServers adds proxy-full for each service that this node announces while a health check finds its server full.
 // A server that accepts connections and then closes them passes the service probes, so no client evidence would raise it.
-// raised has the alarms that the client evidence has led to.
-func (s *Snapshot) fullServerAlarms(raised []control.Alarm) (alarms []control.Alarm) {
+// If the client evidence has raised it, the check adds whether the server may hang.
+func (s *Snapshot) addFullServers(alarms []control.Alarm) []control.Alarm {
 	self := s.Model.Self.Name
 	for i := range s.Services {
 		r := &s.Services[i]
-		full := slices.IndexFunc(r.Model.Members, func(id string) bool { return s.Checks[id].Full })
-		if full < 0 || !r.Act.Announcing() || r.Degraded.IsZero() {
+		id, found := s.fullCheck(r)
+		if !found || !r.Act.Announcing() || r.Degraded.IsZero() {
 			continue
 		}
-		id := r.Model.Members[full]
-		isFull := alarmAt(r, self, control.AlarmProxyFull, r.Degraded, fmt.Sprintf("at %s, check %s: %s", self, id, s.Checks[id].Detail))
-		if !slices.ContainsFunc(raised, func(a control.Alarm) bool { return a.Code == isFull.Code && a.What == isFull.What }) {
+		finding := fmt.Sprintf("check %s: %s", id, s.Checks[id].Detail)
+		isFull := alarmAt(r, self, control.AlarmProxyFull, r.Degraded, "at "+self+", "+finding)
+		at := slices.IndexFunc(alarms, func(a control.Alarm) bool { return a.Code == isFull.Code && a.What == isFull.What })
+		if at < 0 {
+			at = len(alarms)
 			alarms = append(alarms, isFull)
+		} else if alarms[at].Cause == "" {
+			alarms[at].Detail += "; " + finding
+		}
+		if !s.Checks[id].MayHang {
+			alarms[at].Cause = alarm.CauseFull
 		}
 	}
 	return alarms
 }
 
+// fullCheck returns a health check that finds the service's server full. It prefers one that rules out a hang.
+func (s *Snapshot) fullCheck(r *Service) (id string, found bool) {
+	for _, member := range r.Model.Members {
+		if check := s.Checks[member]; check.Full && (!found || s.Checks[id].MayHang) {
+			id = member
+			found = true
+		}
+	}
+	return id, found
+}
+
 // filterEvidence returns the start of the probes-filtered alarm's detail, which says what shows that the service works.
 func filterEvidence(clients []control.Clients, evidence []control.Evidence) string {
 	const lost = "a firewall drops probes: "
-	served := slices.IndexFunc(evidence, func(e control.Evidence) bool { return e.Basis == control.BasisClients })
-	hasCounts := slices.ContainsFunc(clients, func(c control.Clients) bool { return c.Verdict == string(cluster.ClientsServed) })
-	if served >= 0 && !hasCounts {
+	served := slices.IndexFunc(evidence, isServedByClients)
+	if served >= 0 && !slices.ContainsFunc(clients, areServed) {
 		return fmt.Sprintf("clients are served at %s, but %s", strings.Join(evidence[served].Nodes, ", "), lost)
 	}
 	for _, c := range clients {
-		switch cluster.ClientVerdict(c.Verdict) {
-		case cluster.ClientsServed:
+		isUnknown := c.Verdict == string(cluster.ClientsUnknown)
+		switch {
+		case areServed(c) && c.Completed > 0:
 			return fmt.Sprintf("clients are served at %s (%s), but %s", c.Node, c.Seen, lost)
-		case cluster.ClientsUnknown:
+		case areServed(c):
+			return fmt.Sprintf("clients were served at %s earlier (now %s), but %s", c.Node, c.Seen, lost)
+		case isUnknown && (c.Attempts > c.Completed || c.Stalled > 0):
+			return fmt.Sprintf("some clients fail at %s (%s), but nothing shows that a move would help them; %s", c.Node, c.Seen, lost)
+		case isUnknown:
 			const format = "no client has failed at %s (%s), so it stays until one does; a port is closed, or %s"
 			return fmt.Sprintf(format, c.Node, c.Seen, lost)
 		}
 	}
 	return "other probes are answered, but " + lost
 }
+
+// filterConsequence returns the end of the probes-filtered alarm's detail, which says what rhid cannot do behind the filter.
+func filterConsequence(clients []control.Clients, evidence []control.Evidence) string {
+	if slices.ContainsFunc(clients, areServed) || slices.ContainsFunc(evidence, isServedByClients) {
+		return "; while this warning stands, rare failures of clients neither move the service nor page"
+	}
+	return ""
+}
+
+func areServed(c control.Clients) bool { return c.Verdict == string(cluster.ClientsServed) }
+
+func isServedByClients(e control.Evidence) bool { return e.Basis == control.BasisClients }

@@ -21,6 +21,7 @@ func TestReportsSayWhatWasSeenOfTheClients(t *testing.T) {
 		}
 	}
 	lost := cluster.Path{VIP: vip, Nodes: []string{"a1"}, Service: cluster.ServiceLost, Port: 8583, Filtered: true}
+	const rare = "; while this warning stands, rare failures of clients neither move the service nor page"
 	works := cluster.Path{VIP: vip, Nodes: []string{"a1"}, Service: cluster.ServiceVerified}
 	for name, tt := range map[string]struct {
 		active   cluster.ServiceState
@@ -44,7 +45,25 @@ func TestReportsSayWhatWasSeenOfTheClients(t *testing.T) {
 		"served": {
 			cluster.ServiceState{Clients: seen(cluster.ClientsServed, 40, 40)}, lost,
 			[]string{"warning probes-filtered atm: clients are served at a1 (port 8583: 40 of 40 new connections completed in 2 s; " +
-				"6 old ones work), but a firewall drops probes: port 8583 of 10.255.0.10/32 from a2"},
+				"6 old ones work), but a firewall drops probes: port 8583 of 10.255.0.10/32 from a2" + rare},
+			control.RouteVerified,
+		},
+		"served earlier": {
+			cluster.ServiceState{Clients: seen(cluster.ClientsServed, 0, 1)}, lost,
+			[]string{"warning probes-filtered atm: clients were served at a1 earlier (now port 8583: 0 of 1 new connections completed in 2 s; " +
+				"6 old ones work), but a firewall drops probes: port 8583 of 10.255.0.10/32 from a2" + rare},
+			control.RouteVerified,
+		},
+		"unknown, although attempts fail": {
+			cluster.ServiceState{Clients: seen(cluster.ClientsUnknown, 0, 38)}, lost,
+			[]string{"warning probes-filtered atm: some clients fail at a1 (port 8583: 0 of 38 new connections completed in 2 s; " +
+				"6 old ones work), but nothing shows that a move would help them; a firewall drops probes: port 8583 of 10.255.0.10/32 from a2"},
+			control.RouteVerified,
+		},
+		"a rare client has failed": {
+			cluster.ServiceState{Clients: seen(cluster.ClientsFailing, 0, 0)}, works,
+			[]string{"critical clients-failing atm@a1: at a1, 10.255.0.10/32, the last client that tried has failed " +
+				"(port 8583: no new connection in 2 s; 6 old ones work)"},
 			control.RouteVerified,
 		},
 		"unknown": {
@@ -86,7 +105,7 @@ func TestSteppedDownAlarmKeepsTheWholeEvidence(t *testing.T) {
 	const cause = "10.255.0.10/32 failed here (port 8583: 0 of 14 new connections completed in 2 s; 6 old ones work)"
 	var state cluster.ServiceState
 	state.Reason = services.Reason{Code: services.CodeSteppedDown, Evidence: cause + "; check is up"}
-	got := failedMoveAlarms(&Service{Model: &model.Service{Name: "atm"}}, "a1", &state)[0].Detail
+	got := failedMoveAlarms(&Service{Model: &model.Service{Name: "atm", Conf: &config.Service{}}}, "a1", &state, nil)[0].Detail
 	if want := "a1 is only a last resort: " + cause + "; after the repair, run rhid failback"; got != want {
 		t.Errorf("%q, want %q", got, want)
 	}

@@ -24,7 +24,7 @@ func (s *Snapshot) pathAlarms(r *Service) []control.Alarm {
 	for i := range witnesses {
 		n := &witnesses[i]
 		state := &n.State
-		alarms = append(alarms, failedMoveAlarms(r, n.Name, state)...)
+		alarms = append(alarms, failedMoveAlarms(r, n.Name, state, witnesses)...)
 		for _, a := range clientAlarms(r, n, witnesses) {
 			if !slices.ContainsFunc(alarms, func(other control.Alarm) bool { return other.ID() == a.ID() }) {
 				alarms = append(alarms, a)
@@ -55,10 +55,12 @@ func drainAlarms(r *Service, now time.Time) (alarms []control.Alarm) {
 }
 
 // failedMoveAlarms returns the alarms for a node that has stepped down, or has taken the service back from its successor.
-func failedMoveAlarms(r *Service, node string, state *cluster.ServiceState) (alarms []control.Alarm) {
+func failedMoveAlarms(r *Service, node string, state *cluster.ServiceState, all []delivery.Witness) (alarms []control.Alarm) {
 	if state.Code == services.CodeSteppedDown {
 		detail := node + " is only a last resort: " + whySteppedDown(state) + "; after the repair, run rhid failback"
-		alarms = append(alarms, alarmAt(r, node, control.AlarmSteppedDown, r.SteppedDownSince, detail))
+		a := alarmAt(r, node, control.AlarmSteppedDown, r.SteppedDownSince, detail)
+		a.Cause = stepDownCause(r, state, all)
+		alarms = append(alarms, a)
 	}
 	if state.TakesBackFrom != "" {
 		detail := node + " has taken the service back from " + state.TakesBackFrom + "; repeat the command to try the next node"
@@ -80,12 +82,16 @@ func (s *Snapshot) probeAlarms(r *Service) []control.Alarm {
 	alarms = append(alarms, s.probeAlarm(r, control.AlarmProbesFiltered, r.FilteredSince,
 		"one node has lost it, but that node's router reaches it: ", func(p cluster.Path) bool { return p.Unreachable && p.SoleObserver })...)
 
-	// Whatever makes clients fail also drops probes, and has an alarm of its own. No filter is reported then.
+	// Whatever makes clients fail also drops probes, and has an alarm of its own. So has a missing listener.
+	// No filter is reported then.
 	clients := s.clients(r)
 	clientsFail := func(e control.Evidence) bool {
 		return e.Basis == control.BasisClientsFail || e.Basis == control.BasisNothingArrives
 	}
 	if !slices.ContainsFunc(clients, control.Clients.IsOutage) && !slices.ContainsFunc(evidence, clientsFail) {
+		if closed := s.missingListenerAlarms(r); closed != nil && !r.FilteredSince.IsZero() {
+			return append(alarms, closed...)
+		}
 		detail := filterEvidence(clients, evidence)
 		unheard := unheardNodes(r)
 		if unheard != nil && !isOverruled {
@@ -94,6 +100,7 @@ func (s *Snapshot) probeAlarms(r *Service) []control.Alarm {
 		isFiltered := func(p cluster.Path) bool { return p.Filtered }
 		for _, a := range s.probeAlarm(r, control.AlarmProbesFiltered, r.FilteredSince, detail, isFiltered) {
 			a.InvolvedNodes = unheard
+			a.Detail += filterConsequence(clients, evidence)
 			alarms = append(alarms, a)
 		}
 	}
@@ -122,8 +129,9 @@ func isUnreachable(p cluster.Path) bool { return p.Unreachable && !p.SoleObserve
 func (s *Snapshot) unreachableAlarms(r *Service, evidence []control.Evidence) []control.Alarm {
 	alarms := s.probeAlarm(r, control.AlarmUnreachable, r.Unreachable, "announced, but probes get no answer: ", isUnreachable)
 	cutOff := slices.IndexFunc(evidence, func(e control.Evidence) bool { return e.Basis == control.BasisNothingArrives })
+	isLostNow := alarms != nil
 	switch {
-	case alarms != nil:
+	case isLostNow:
 	case cutOff >= 0:
 		e := &evidence[cutOff]
 		a := r.Alarm(control.AlarmUnreachable, cmp.Or(r.Unreachable, r.ClientsSince), fmt.Sprintf("%s: %s", e.VIP, describe(e)))
@@ -134,16 +142,22 @@ func (s *Snapshot) unreachableAlarms(r *Service, evidence []control.Evidence) []
 	default:
 		return nil
 	}
+	node, hostFault := s.hostFaultOfOutage(r)
 	switch {
-	case !s.failsOnlyAtPorts(r):
-		alarms[0].Detail += "; if the routers have no route to it, their filter may lack it: compare it with rhid config router"
-	case s.nothingArrives(r):
+	case s.failsOnlyAtPorts(r) && s.nothingArrives(r):
 		alarms[0].Cause = alarm.CauseNothingArrives
-	default:
+	case hostFault != "":
+		alarms[0].Cause = hostFault
+		alarms[0].Detail += "; clients have failed at " + node + describeCause(hostFault, ": ")
+	case s.failsOnlyAtPorts(r):
 		alarms[0].Cause = alarm.CausePortsLost
+	case isLostNow:
+		alarms[0].Detail += routerFilterHint
 	}
 	return alarms
 }
+
+const routerFilterHint = "; if the routers have no route to it, their filter may lack it: compare it with rhid config router"
 
 // nothingArrives reports that some node sees neither probes nor clients arrive at a port.
 func (s *Snapshot) nothingArrives(r *Service) bool {

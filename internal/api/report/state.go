@@ -9,6 +9,7 @@ import (
 
 	"rhid/announce/bgp"
 	"rhid/cluster"
+	"rhid/internal/alarm"
 	"rhid/internal/api/control"
 	"rhid/internal/failover/delivery"
 	"rhid/internal/failover/timing"
@@ -85,11 +86,11 @@ func (s *Snapshot) assess(r *Service, paths control.Paths, holders []control.Hol
 	switch delivered {
 	case control.DeliveryFailed, control.DeliveryPartial:
 		a.State = delivery.DownIf(delivered == control.DeliveryFailed)
-		a.Summary = summarise(decisive)
+		a.Summary = summarise(decisive, evidence)
 		a.FailingSince = s.failingSince(r)
 	case control.DeliveryUnverified:
 		a.State = control.StateUnverified
-		a.Summary = summarise(decisive)
+		a.Summary = summarise(decisive, evidence)
 		if lacksProbes(decisive.Basis) {
 			a.Summary = prose.Join("; ", s.weaknessOf(r, holders), a.Summary)
 		}
@@ -171,7 +172,16 @@ func unroutedEvidence(r *Service) (control.ServiceState, control.Basis) {
 
 // failingSince returns the earliest sign of a service's present failure.
 func (s *Snapshot) failingSince(r *Service) time.Time {
-	since := timing.Earliest(r.Unreachable, timing.Earliest(r.ClientsSince, r.RefusedSince))
+	since := timing.Earliest(s.clientsFailSince(r), r.RefusedSince)
+	if since.IsZero() && keepsFailedRoute(r) && len(r.Redundancy.Faults) > 0 {
+		return lastFault(r)
+	}
+	return cmp.Or(since, r.Short)
+}
+
+// clientsFailSince returns since when probes or clients show a service to fail, or zero.
+func (s *Snapshot) clientsFailSince(r *Service) time.Time {
+	since := timing.Earliest(r.Unreachable, r.ClientsSince)
 	if !r.ClientsSince.IsZero() { // A spot check says for how long the clients had failed when it found them failing.
 		for _, w := range s.reports(r).Live {
 			for _, check := range w.State.SpotChecks {
@@ -179,10 +189,21 @@ func (s *Snapshot) failingSince(r *Service) time.Time {
 			}
 		}
 	}
-	if since.IsZero() && keepsFailedRoute(r) && len(r.Redundancy.Faults) > 0 {
-		return lastFault(r)
+	return since
+}
+
+// Onset returns when the fault behind an alarm began, if it is one that a failover may end. It returns zero otherwise.
+func (s *Snapshot) Onset(a *control.Alarm) time.Time {
+	switch {
+	case alarm.CausesFailover(a.Code):
+		return a.Since
+	case !alarm.IsOutage(a.Code):
+		return time.Time{}
 	}
-	return cmp.Or(since, r.Short)
+	if r := s.serviceOf(a); r != nil {
+		return timing.Earliest(a.Since, s.clientsFailSince(r))
+	}
+	return a.Since
 }
 
 // weaknessOf says what a service lacks in redundancy, or returns "".

@@ -10,7 +10,7 @@ import (
 // This file puts the evidence into words. Nothing decides by them.
 
 // summarise returns the few words that stand beside a service's state, from the entry that has decided that state.
-func summarise(e *control.Evidence) string {
+func summarise(e *control.Evidence, all []control.Evidence) string {
 	switch {
 	case e.Basis == control.BasisClientsFail && !e.UDP:
 		return "connections fail at " + strings.Join(e.Nodes, ", ")
@@ -18,14 +18,36 @@ func summarise(e *control.Evidence) string {
 		return "UDP requests fail at " + strings.Join(e.Nodes, ", ")
 	case e.Basis != control.BasisProbesLost:
 		return describe(e)
-	case e.Port == 0 && e.Site == "":
-		return "unreachable"
 	case e.Port == 0:
-		return "unreachable from " + e.Site
-	case e.Site == "":
-		return e.PortName() + " is unreachable"
+		return "unreachable" + fromSites(e, all)
 	default:
-		return e.PortName() + " is unreachable from " + e.Site
+		return e.PortName() + " is unreachable" + fromSites(e, all)
+	}
+}
+
+// fromSites names all sites for which the port of an entry fails, so that a fault of the service is not taken for one of a site.
+func fromSites(e *control.Evidence, all []control.Evidence) string {
+	var failing []string
+	worksElsewhere := false
+	sites := 0
+	for i := range all {
+		if other := &all[i]; other.VIP == e.VIP && other.Port == e.Port && other.UDP == e.UDP {
+			sites++
+			worksElsewhere = worksElsewhere || other.State == control.StateUp
+			if other.Fails() {
+				failing = append(failing, other.Site)
+			}
+		}
+	}
+	switch {
+	case e.Site == "":
+		return ""
+	case sites > 1 && len(failing) == sites:
+		return " from every site"
+	case len(failing) < sites && !worksElsewhere:
+		return " from " + strings.Join(failing, ", ") + ", and not shown to work from any other site"
+	default:
+		return " from " + strings.Join(failing, ", ")
 	}
 }
 
@@ -94,7 +116,7 @@ func gapTemplate(e *control.Evidence) string {
 	case e.Basis == control.BasisNoProber:
 		return "no other node probes {port}, and no client has come"
 	case e.Basis == control.BasisNoDatagram:
-		return "no client has come to {port}"
+		return "no client has been served at {port} lately"
 	case e.Basis == control.BasisOldConnections:
 		return "old connections to {port} work, but no new one has been seen"
 	case e.Basis == control.BasisUnconfirmedLoss:

@@ -65,7 +65,7 @@ func (c *matrixCase) checkLeadingAlarms(t *testing.T) {
 		right := rightCauses(c.faults[0].name)
 		if (strings.HasSuffix(c.world, "/terminals") && strings.HasPrefix(c.faults[0].name, "new-connections")) ||
 			(strings.HasSuffix(c.world, "/one-port") && strings.HasPrefix(c.faults[0].name, "no-second")) { // no client meets the fault
-			right = []string{control.AlarmProbesFiltered, control.AlarmCannotServe}
+			right = []string{control.AlarmProbesFiltered, control.AlarmPortRefused, control.AlarmCannotServe}
 		}
 		if len(leading) > 1 || (len(leading) == 1 && !slices.Contains(right, leading[0])) {
 			t.Errorf("%s: %s leads with %v, want one of %v", c.id(false), h, leading, right)
