@@ -21,11 +21,12 @@ func TestAlarmIsJournalledAgainWhenItsCauseChanges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log := slog.New(slog.DiscardHandler)
 		w := &alarmWatch{journal: newEvents(log, "a", journal.Open("", "a", journal.Keep{}, log))}
+		began := time.Now()
 		causes := []alarm.Cause{alarm.CauseNoListener, alarm.CauseNoListener, alarm.CauseHostFirewall, alarm.CauseHostFirewall}
 		w.snapshot = func(context.Context, []report.Service) (*report.Snapshot, error) {
 			s := &report.Snapshot{Now: time.Now(), Model: &model.Model{Config: &config.Config{}}}
 			if len(causes) > 0 {
-				s.Alarms = []control.Alarm{{Code: control.AlarmClientsFailing, What: "atm@a", Cause: causes[0]}}
+				s.Alarms = []control.Alarm{{Code: control.AlarmClientsFailing, What: "atm@a", Since: began, Cause: causes[0]}}
 				causes = causes[1:]
 			}
 			return s, nil
@@ -39,6 +40,9 @@ func TestAlarmIsJournalledAgainWhenItsCauseChanges(t *testing.T) {
 		for _, r := range w.journal.kept.Recent() {
 			if r.Code == control.AlarmClientsFailing {
 				got = append(got, r.What+" "+string(r.Alarm.Cause))
+				if r.What == "begins" && !r.Onset.Equal(began) {
+					t.Errorf("the onset is %v, want %v: without it, the alarm pages at once", r.Onset, began)
+				}
 			}
 		}
 		if diff := cmp.Diff([]string{"begins no-listener", "begins host-firewall", "ends host-firewall"}, got); diff != "" {

@@ -70,7 +70,9 @@ func (w *alarmWatch) run(ctx context.Context) error {
 			}
 			// A new cause is recorded as another beginning, so that the notifications follow its advice.
 			if raised[k].Code == "" || raised[k].Cause != a.Cause {
-				w.journal.record(slog.LevelWarn, changed(a, "begins"))
+				event := changed(a, "begins")
+				event.Onset = s.Onset(&a)
+				w.journal.record(slog.LevelWarn, event)
 			}
 			firing[k] = a
 		}

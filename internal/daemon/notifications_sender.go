@@ -11,8 +11,9 @@ import (
 const (
 	// senderHandoff is how long a new sender waits, so that the previous sender has stopped by then.
 	senderHandoff = 5 * time.Second
-	// minorityDelay is how long the smaller side of a partition leaves sending to the larger.
-	minorityDelay = 15 * time.Second
+	// minorityDelay is how long the smaller side of a partition leaves sending to the larger. It is short enough
+	// for the survivor of a pair to page within 15 s of an outage.
+	minorityDelay = 10 * time.Second
 )
 
 // isSender reports whether this node sends the cluster's alarms.

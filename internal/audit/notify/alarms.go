@@ -25,6 +25,7 @@ type trackedAlarm struct {
 	Alert
 	raisedBy  map[string]*control.Event // each node's latest report
 	changedAt time.Time                 // when this node saw the alarm begin, end or change its cause
+	dueAt     time.Time                 // when its beginning may be sent
 	lastSent  time.Time                 // by this node
 
 	notifiedCause alarm.Cause // whose advice the receiver has
@@ -59,6 +60,8 @@ func (n *Notifier) trackAlarms(e *control.Event) {
 		}
 	case e.Kind == "service":
 		n.updateAnnouncers(e)
+	case e.Kind == control.EventFailover:
+		n.trackFailover(e)
 	}
 }
 
@@ -77,6 +80,7 @@ func (n *Notifier) updateAlarm(e *control.Event) {
 	if len(a.raisedBy) == 0 {
 		a.Alert = n.newAlert(e)
 		a.changedAt = time.Now()
+		a.dueAt = settledAt(e)
 	}
 	if a.event.Alarm == nil { // an older release has reported it first
 		a.event.Alarm = e.Alarm
@@ -98,7 +102,7 @@ func (n *Notifier) updateAnnouncers(e *control.Event) {
 }
 
 // forgetNode clears a lost node's reports of cluster-wide alarms, and removes it from the announcers. The node
-// raises those alarms again when it returns.
+// raises those alarms again when it returns. It may not have sent its failovers, so these stand for no alarm any more.
 func (n *Notifier) forgetNode(node string, at time.Time) {
 	for _, a := range n.alarms {
 		if control.Shared(a.event.Code) {
@@ -108,6 +112,7 @@ func (n *Notifier) forgetNode(node string, at time.Time) {
 	for _, nodes := range n.announcers {
 		delete(nodes, node)
 	}
+	n.failovers = slices.DeleteFunc(n.failovers, func(a Alert) bool { return a.Host == node })
 }
 
 // resendsAlarms reports whether the receiver needs the state of each alarm every resendInterval.
@@ -117,6 +122,7 @@ func (n *Notifier) resendsAlarms() bool {
 
 // pruneAlarms discards resolved alarms that need no further delivery.
 func (n *Notifier) pruneAlarms() {
+	n.failovers = slices.DeleteFunc(n.failovers, func(a Alert) bool { return !time.Now().Before(a.Ends) })
 	maps.DeleteFunc(n.resolvedAt, func(_ string, at time.Time) bool { return !n.resendsAlarms() || time.Since(at) >= resolvedRetention })
 	maps.DeleteFunc(n.alarms, func(id string, a *trackedAlarm) bool {
 		return len(a.raisedBy) == 0 && !n.notified[id] && n.resolvedAt[id].IsZero()
@@ -129,11 +135,16 @@ func (n *Notifier) pendingAlarms(now time.Time) []Alert {
 		return nil
 	}
 	var pending []Alert
-	explained := n.explainedAlarms()
+	leaders := n.leadingAlarms()
+	pagedAs := n.pagedAs(leaders)
 	for id, a := range n.alarms {
-		firing := len(a.raisedBy) > 0
-		if explained[id] && !n.notified[id] {
+		firing := a.isFiring()
+		isToldOtherwise := leaders[id] != "" || pagedAs[id] != ""
+		if firing && !n.notified[id] && (isToldOtherwise || now.Before(n.dueAt(a)) || n.isToldByFailover(a)) {
 			continue
+		}
+		if pagedAs[leaders[id]] == id {
+			a = a.withAdviceOf(n.alarms[leaders[id]])
 		}
 		changed := firing != n.notified[id]
 		resendDue := n.resendsAlarms() && now.Sub(a.lastSent) >= resendInterval
@@ -155,11 +166,11 @@ func (n *Notifier) pendingAlarms(now time.Time) []Alert {
 		pending = append(pending, alert)
 	}
 	slices.SortFunc(pending, func(a, b Alert) int { return cmp.Or(a.Began.Compare(b.Began), cmp.Compare(a.ID, b.ID)) })
-	return n.withoutEarlyWarnings(pending, now)
+	return n.withoutEarlyWarnings(n.withOnePageForLostSite(pending), now)
 }
 
 // withoutEarlyWarnings holds back a node's warning for one batch interval, so that the same warning of other nodes,
-// whose journals arrive a little later, shares its line. A critical alarm never waits.
+// whose journals arrive a little later, shares its line. A critical alarm does not wait for that.
 func (n *Notifier) withoutEarlyWarnings(pending []Alert, now time.Time) []Alert {
 	if !n.readsLines() || len(n.Sites) < 2 {
 		return pending
@@ -174,9 +185,9 @@ func (n *Notifier) withoutEarlyWarnings(pending []Alert, now time.Time) []Alert 
 	return slices.DeleteFunc(pending, func(a Alert) bool { return !dueCodes[a.Name] })
 }
 
-// explainedAlarms returns the IDs of the firing alarms that are only a consequence of another firing alarm which
-// this receiver also gets.
-func (n *Notifier) explainedAlarms() map[string]bool {
+// leadingAlarms maps the ID of each firing alarm that is only a consequence of another to the ID of that other alarm.
+// Only the alarms that this receiver gets count.
+func (n *Notifier) leadingAlarms() map[string]string {
 	var ids []string
 	var firing []control.Alarm
 	for _, id := range slices.Sorted(maps.Keys(n.alarms)) {
@@ -186,11 +197,19 @@ func (n *Notifier) explainedAlarms() map[string]bool {
 		}
 	}
 	control.LinkAlarms(firing, n.Self)
-	explained := map[string]bool{}
+	alertIDs := map[string]string{}
 	for i := range firing {
-		explained[ids[i]] = firing[i].Follows != ""
+		if firing[i].Follows == "" {
+			alertIDs[firing[i].ID()] = ids[i]
+		}
 	}
-	return explained
+	leaders := map[string]string{}
+	for i := range firing {
+		if leader := alertIDs[firing[i].Follows]; leader != "" {
+			leaders[ids[i]] = leader
+		}
+	}
+	return leaders
 }
 
 // restoreAlarm returns an alarm as its event records it.

@@ -70,12 +70,12 @@ func (a Alert) currentState() control.ServiceState {
 	return a.ServiceState
 }
 
-// Text returns the alert as one line without control characters. A firing alarm ends with its advice.
+// Text returns the alert as one line without control characters. A firing alarm or a failover ends with its advice.
 // If the line is too long for the receiver, the evidence is cut and the advice stays.
 func (a Alert) Text() string {
 	text := printable(a.drillMark() + strings.TrimSpace(a.statement()))
 	advice := ""
-	if a.Advice != "" && a.State == stateFiring {
+	if a.Advice != "" && a.State != stateResolved {
 		advice = " | What to do: " + printable(a.Advice)
 	}
 	switch {
@@ -157,6 +157,9 @@ func (n *Notifier) newAlert(e *control.Event) Alert {
 	if e.Kind == control.EventFailover {
 		a.Severity = "warning"
 		a.Ends = e.Time.Add(failoverLifetime)
+		if e.Alarm != nil {
+			a.AffectedNode = e.Alarm.AffectedNode
+		}
 	}
 	n.describe(&a)
 	return a

@@ -25,7 +25,11 @@ func (n *Notifier) deliverBatch(ctx context.Context) (more bool) {
 		return false
 	}
 	defer func() { n.health.setRejection(n.batcher.oldestRejection()) }()
-	batch, wait := n.fitBatch(n.batcher.next(append(n.pendingAlarms(time.Now()), n.queue...)))
+	pending := append(n.pendingAlarms(time.Now()), n.pendingEvents(time.Now())...)
+	if n.mustYieldToPage(pending, time.Now()) {
+		return false
+	}
+	batch, wait := n.fitBatch(n.batcher.next(pending))
 	if len(batch) == 0 {
 		return false
 	}

@@ -40,8 +40,11 @@ func TestDeadNodeExplainsOnlyTheShortageThatInvolvesIt(t *testing.T) {
 				Node: "a", Kind: "alarm", Code: control.AlarmNoStandby, Subject: "web", Service: "web", What: stateFiring, Alarm: fields,
 			})
 		}
-		want := map[string]bool{"node-dead b": false, "no-standby web": tt.explained}
-		if diff := cmp.Diff(want, n.explainedAlarms()); diff != "" {
+		want := map[string]string{}
+		if tt.explained {
+			want["no-standby web"] = "node-dead b"
+		}
+		if diff := cmp.Diff(want, n.leadingAlarms()); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", name, diff)
 		}
 	}

@@ -50,11 +50,14 @@ type Notifier struct {
 	announcers map[string]map[string]bool // by service and node
 	vrrpStates map[string]string          // this node's keepalived state, by service
 	queue      []Alert                    // undelivered events
+	outages    map[string]outage          // by service
+	failovers  []Alert                    // of all nodes, while their alerts last
 	clock      clusterClock
 
-	batcher  batcher
-	nextSend time.Time
-	health   health
+	batcher       batcher
+	nextSend      time.Time
+	yieldingSince time.Time // since when the pending alerts have waited for a page
+	health        health
 }
 
 type reconfiguration struct {
@@ -66,7 +69,7 @@ type reconfiguration struct {
 func New(conf *config.Notify, settings Settings) *Notifier {
 	n := &Notifier{
 		Settings: settings, conf: conf, alarms: map[string]*trackedAlarm{}, notified: map[string]bool{}, resolvedAt: map[string]time.Time{},
-		announcers: map[string]map[string]bool{}, vrrpStates: map[string]string{},
+		announcers: map[string]map[string]bool{}, vrrpStates: map[string]string{}, outages: map[string]outage{},
 		health: health{receiver: conf.Name, log: settings.Log},
 	}
 	n.send = n.sendToReceiver
@@ -127,6 +130,7 @@ func (n *Notifier) readJournal() {
 			n.enqueueEvent(r)
 		}
 	}
+	n.trackOutages(time.Now())
 	n.pruneAlarms()
 }
 

@@ -188,5 +188,6 @@ func recordFailover(v *view.Service, plan *services.Decision, from *services.Can
 	v.Node.Record(slog.LevelWarn, control.Event{
 		Kind: control.EventFailover, Subject: v.Name, Service: v.Name, What: "taken over", Code: string(from.Reason.Code),
 		Detail: fmt.Sprintf("from %s to %s: %s", from.Node, elected, from.Reason.Evidence), Drill: drilled,
+		Alarm: &control.AlarmFields{AffectedNode: from.Node},
 	})
 }

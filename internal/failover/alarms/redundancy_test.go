@@ -169,7 +169,7 @@ func TestFailoverIsJournalledOnceByTheSuccessor(t *testing.T) {
 		if tt.want != "" {
 			want = f.entry(slog.LevelWarn, control.Event{
 				Kind: control.EventFailover, What: "taken over", Code: string(tt.want), Detail: "from a to self: why",
-				Drill: tt.want == services.CodeCheckDown,
+				Drill: tt.want == services.CodeCheckDown, Alarm: &control.AlarmFields{AffectedNode: "a"},
 			})
 		}
 		expect(t, name, f.journal(), want)
