@@ -7,7 +7,7 @@ route:
     - matchers: ['alertname=~"Rhid.*"', severity=critical]
       receiver: on-duty
       group_by: [alertname, cluster, cluster_id]  # a site that fails is one call for each cluster, not fifty
-      group_wait: 5s
+      group_wait: 1s  # the rules have already waited for a failover
       repeat_interval: 10m
 inhibit_rules:
   # While a host is down, its sessions and alarms say nothing new.

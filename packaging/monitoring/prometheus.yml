@@ -1,5 +1,5 @@
 # Example: scrape every node with the viewer role (docs/how-to/monitoring.md).
-global: {scrape_interval: 5s, evaluation_interval: 5s}
+global: {scrape_interval: 2s, evaluation_interval: 2s}
 rule_files: [rhid.rules.yml]
 scrape_configs:
   - job_name: rhid

@@ -16,7 +16,7 @@ tests:
         alertname: RhidNoHolder
         exp_alerts:
           - exp_labels: {severity: critical, service: atm}
-            exp_annotations: {summary: "atm: no router has a route of any host, and no client reaches it"}
+            exp_annotations: {summary: "atm: no router has a route of any host, and no client reaches it", description: 'Run "rhid explain atm" on any node for the advice.'}
       - {eval_time: 20s, alertname: RhidNoHolder}
       - {eval_time: 20s, alertname: RhidFewHolders}
   - name: one host that hears nobody else does not raise what the others know better
@@ -62,7 +62,7 @@ tests:
         alertname: RhidVIPUnreachable
         exp_alerts:
           - exp_labels: {severity: critical, service: atm, vip: 10.255.0.10/32, from_site: sh}
-            exp_annotations: {summary: "atm: 10.255.0.10/32 is announced but unreachable from site sh"}
+            exp_annotations: {summary: "atm: 10.255.0.10/32 is announced but unreachable from site sh", description: 'Run "rhid explain atm" on any node for the advice.'}
       - {eval_time: 10s, alertname: RhidVIPUnreachable}
   - name: failing clients and a full proxy alert once, however many nodes report them, and served clients do not
     interval: 5s
@@ -76,12 +76,12 @@ tests:
         alertname: RhidClientsFailing
         exp_alerts:
           - exp_labels: {severity: critical, service: atm, node: a, protocol: tcp, port: "8583"}
-            exp_annotations: {summary: "atm: connections to port 8583 fail at a"}
+            exp_annotations: {summary: "atm: connections to port 8583 fail at a", description: 'Run "rhid explain atm" on any node for the advice.'}
       - eval_time: 15s
         alertname: RhidProxyFull
         exp_alerts:
           - exp_labels: {severity: critical, service: pos, node: b, port: "443"}
-            exp_annotations: {summary: "pos: port 443 at b is full, and accepts no new connection"}
+            exp_annotations: {summary: "pos: port 443 at b is full or hangs, and accepts no new connection", description: 'Run "rhid explain pos" on any node for the advice.'}
   - name: blocked handovers and backup routes alert, and a handover in progress does not
     interval: 5s
     input_series:
@@ -171,7 +171,7 @@ tests:
         alertname: RhidDNSNameDown
         exp_alerts:
           - exp_labels: {severity: critical}
-            exp_annotations: {summary: "no site can serve a DNS name; rhid status names shows which"}
+            exp_annotations: {summary: "no site can serve a DNS name; rhid status names shows which", description: 'In one of the sites, repair the service or link that "rhid status" names.'}
   - name: a hijack is critical, and only the cause of several warnings alerts
     interval: 1m
     input_series:
@@ -206,3 +206,34 @@ tests:
         exp_samples:
           - {labels: '{alertname="RhidServiceDown",service="atm"}', value: 1}
           - {labels: '{alertname="RhidNoHolder",service="pos"}', value: 1}
+  - name: one outage pages under one name, with the advice of the node that knows its cause
+    interval: 5s
+    input_series:
+      - {series: 'rhid_vip_clients{service="atm",node="a",protocol="tcp",port="443",verdict="failing",instance="a"}', values: "1x12"}
+      - {series: 'rhid_vip_path{service="atm",vip="v",from_site="sh",state="unreachable",instance="a"}', values: "1x12"}
+      - {series: 'rhid_service_state{service="atm",state="down",instance="a"}', values: "1x12"}
+      - {series: 'rhid_service_holders_wanted{service="atm",instance="a"}', values: "1x12"}
+      - {series: 'rhid_outage_advice_info{service="atm",code="clients-failing",advice="Look.",instance="a"}', values: "1x12"}
+      - {series: 'rhid_outage_advice_info{service="atm",code="clients-failing",cause="x",advice="Open it.",instance="b"}', values: "1x12"}
+      # The cause of this outage is found after it has paged.
+      - {series: 'rhid_vip_path{service="pos",vip="v",from_site="sh",state="unreachable",instance="a"}', values: "1x12"}
+      - {series: 'rhid_vip_clients{service="pos",node="a",protocol="tcp",port="443",verdict="failing",instance="a"}', values: "_x4 1x8"}
+      # Only a spot check sees this one, at one port of two.
+      - {series: 'rhid_outage_advice_info{service="dns",code="clients-failing",advice="Bind it.",instance="a"}', values: "1x12"}
+      # A failover ends this one.
+      - {series: 'rhid_vip_path{service="web",vip="v",from_site="sh",state="unreachable",instance="a"}', values: "1 stale"}
+    promql_expr_test:
+      - expr: count by (alertname, service) (count_over_time(ALERTS{alertstate="firing"}[2m]))
+        eval_time: 1m
+        exp_samples:
+          - {labels: '{alertname="RhidClientsFailing",service="atm"}', value: 1}
+          - {labels: '{alertname="RhidVIPUnreachable",service="pos"}', value: 1}
+          - {labels: '{alertname="RhidClientsFailing",service="dns"}', value: 1}
+    alert_rule_test:
+      - eval_time: 5s
+        alertname: RhidClientsFailing
+        exp_alerts:
+          - exp_labels: {severity: critical, service: atm, node: a, protocol: tcp, port: "443"}
+            exp_annotations: {summary: "atm: connections to port 443 fail at a", description: Open it.}
+          - exp_labels: {severity: critical, service: dns}
+            exp_annotations: {summary: "dns: clients fail at the active node", description: Bind it.}

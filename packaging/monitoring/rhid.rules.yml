@@ -121,6 +121,15 @@ groups:
             rhid_intent_set_timestamp_seconds
               * ignoring (cluster_id, kind, subject) group_left (cluster_id) topk without (cluster_id) (1, rhid:target:info)
             or ignoring (cluster_id) rhid_intent_set_timestamp_seconds)
+      - record: cluster:rhid_outage_advice_info:max
+        expr: |
+          max without (instance) (
+            rhid_outage_advice_info
+              * ignoring (cluster_id, service, code, cause, advice) group_left (cluster_id) topk without (cluster_id) (1, rhid:target:info)
+            or ignoring (cluster_id) rhid_outage_advice_info)
+      # The advice for each outage. A node that knows the cause has better advice than one that does not.
+      - record: cluster:outage_advice:info
+        expr: cluster:rhid_outage_advice_info:max{cause!=""} or ignoring (code, cause, advice) cluster:rhid_outage_advice_info:max
       # This is 1 while a node has evidence that the service's clients are served. It is 0 while the service is down or
       # unverified, and while its cluster is silent.
       - record: cluster:service_served:bool
@@ -138,6 +147,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "no node of the cluster{{ with $labels.cluster_id }} {{ . }}{{ end }} answers; its services are probably down"
+          description: Check the hosts and the network to them. On a host that is running, run "systemctl status rhid".
       - alert: RhidNoHolder
         expr: |
           cluster:rhid_service_holders:max == 0 and cluster:rhid_service_holders_wanted:max > 0
@@ -147,61 +157,88 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.service }}: no router has a route of any host, and no client reaches it"
+          description: &advice >-
+            {{ with printf "cluster:outage_advice:info{cluster=%q,cluster_id=%q,service=%q}" $labels.cluster $labels.cluster_id $labels.service | query -}}
+            {{ . | first | label "advice" }}{{ else }}Run "rhid explain {{ $labels.service }}" on any node for the advice.{{ end }}
       - alert: RhidAllDown
         expr: max without (code) (cluster:rhid_alarms:max{code="all-down"}) > 0
         for: 5s
         labels: {severity: critical}
         annotations:
           summary: "no node can serve a service whose route is kept; rhid status shows which"
+          description: Repair the service, or correct the health check that "rhid explain" names.
+      # One outage pages under one name: while one of the next four alerts or RhidNoHolder fires for a service, the others do not.
+      # An alarm without a verdict on a port, such as that of a full server's health check, gives an alert without a port.
+      - alert: RhidProxyFull
+        expr: |
+          (max without (verdict, protocol) (cluster:rhid_vip_clients:max{verdict="overloaded"})
+            or ignoring (node, protocol, port) max without (code, cause, advice) (cluster:outage_advice:info{code="proxy-full"}))
+          unless ignoring (alertname, alertstate, severity, vip, from_site, node, protocol, port)
+            ALERTS{alertstate="firing",alertname=~"RhidNoHolder|RhidClientsFailing|RhidVIPUnreachable|RhidServiceDown"}
+          unless ignoring (code, cause, advice, vip, from_site, node, protocol, port) cluster:outage_advice:info{code="all-down"}
+        for: 5s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.service }}: {{ with $labels.port }}port {{ . }} at {{ $labels.node }}{{ else }}the proxy{{ end }} is full or hangs, and accepts no new connection"
+          description: *advice
+      - alert: RhidClientsFailing
+        expr: |
+          (max without (verdict) (cluster:rhid_vip_clients:max{verdict="failing"})
+            or ignoring (node, protocol, port) max without (code, cause, advice) (cluster:outage_advice:info{code="clients-failing"}))
+          unless ignoring (alertname, alertstate, severity, vip, from_site, node, protocol, port)
+            ALERTS{alertstate="firing",alertname=~"RhidNoHolder|RhidProxyFull|RhidVIPUnreachable|RhidServiceDown"}
+          unless ignoring (code, cause, advice, vip, from_site, node, protocol, port) cluster:outage_advice:info{code="all-down"}
+        for: 5s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.service }}: {{ with $labels.port }}connections to port {{ . }} fail at {{ $labels.node }}{{ else }}clients fail at the active node{{ end }}"
+          description: *advice
       - alert: RhidVIPUnreachable
-        expr: cluster:vip_unreachable:max
+        expr: |
+          cluster:vip_unreachable:max
+          unless ignoring (alertname, alertstate, severity, vip, from_site, node, protocol, port)
+            ALERTS{alertstate="firing",alertname=~"RhidNoHolder|RhidProxyFull|RhidClientsFailing|RhidServiceDown"}
+          unless ignoring (code, cause, advice, vip, from_site, node, protocol, port) cluster:outage_advice:info{code="all-down"}
         for: 5s
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.service }}: {{ $labels.vip }} is announced but unreachable{{ with $labels.from_site }} from site {{ . }}{{ end }}"
-      - alert: RhidClientsFailing
-        expr: max without (verdict) (cluster:rhid_vip_clients:max{verdict="failing"})
-        for: 5s
-        labels: {severity: critical}
-        annotations:
-          summary: "{{ $labels.service }}: connections to port {{ $labels.port }} fail at {{ $labels.node }}"
-      - alert: RhidProxyFull
-        expr: max without (verdict, protocol) (cluster:rhid_vip_clients:max{verdict="overloaded"})
-        for: 5s
-        labels: {severity: critical}
-        annotations:
-          summary: "{{ $labels.service }}: port {{ $labels.port }} at {{ $labels.node }} is full, and accepts no new connection"
-      # A service is down, no operator has drained it, and none of the alerts above says why.
+          description: *advice
+      # A service is down, no operator has drained it, and none of the alerts above has lasted, as while the nodes are tried in turn.
       - alert: RhidServiceDown
         expr: |
           max without (state) (cluster:rhid_service_state:max{state="down"}) and cluster:rhid_service_holders_wanted:max > 0
           unless cluster:service_served:bool == 1
           unless on (cluster, cluster_id, service) cluster:service_served:bool{cluster_id!=""} == 1
           unless ignoring (alertname, alertstate, severity, vip, from_site, node, protocol, port)
-            ALERTS{alertname=~"RhidNoHolder|RhidVIPUnreachable|RhidClientsFailing|RhidProxyFull"}
+            ALERTS{alertstate="firing",alertname=~"RhidNoHolder|RhidProxyFull|RhidClientsFailing|RhidVIPUnreachable"}
           unless ignoring (alertname, alertstate, severity, service) ALERTS{alertname="RhidAllDown"}
-        for: 15s
+        for: 8s
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.service }} is down for its clients; rhid status says why"
+          description: *advice
       - alert: RhidDNSNameDown
         expr: max without (code) (cluster:rhid_alarms:max{code="dns-name-down"}) > 0
         for: 5s
         labels: {severity: critical}
         annotations:
           summary: "no site can serve a DNS name; rhid status names shows which"
+          description: In one of the sites, repair the service or link that "rhid status" names.
       - alert: RhidVIPStranger
         expr: max without (code) (cluster:rhid_alarms:max{code="vip-stranger"}) > 0
         for: 5s
         labels: {severity: critical}
         annotations:
           summary: "a router uses a route to a VIP from outside the cluster; rhid status names its origin"
+          description: &withdraw Find the route's origin from the AS path in "rhid status", and withdraw the route there.
       - alert: RhidVIPSplit
         expr: max without (code) (cluster:rhid_alarms:max{code="vip-split"}) > 0
         for: 5s
         labels: {severity: critical}
         annotations:
           summary: "a more specific route diverts a part of a VIP block; rhid status names its origin"
+          description: *withdraw
       - alert: RhidHandoverBlocked
         expr: max without (state) (cluster:rhid_service_handover:max{state="blocked"})
         for: 30s

@@ -17,6 +17,7 @@ import (
 	"rhid/announce"
 	"rhid/checks"
 	"rhid/cluster"
+	"rhid/internal/alarm"
 	"rhid/internal/api/control"
 	"rhid/internal/api/report"
 	"rhid/internal/sys/logbuffer"
@@ -75,6 +76,7 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 	e.histogram("withdraw_duration_seconds", "Time from a verdict until no router has a route of the service.").add(snap.Pace.Withdraws)
 	e.clusterInfo(snap)
 	e.alarms(st.Alarms)
+	e.advice(st.Alarms)
 	e.redundancy(snap)
 	e.states(&st)
 	e.services(snap, &st)
@@ -120,6 +122,19 @@ func (e exposition) alarms(all []control.Alarm) {
 	}
 	for code, n := range leadingCounts {
 		leading.set(float64(n), code, control.Severity(code))
+	}
+}
+
+// advice exports what to do about each outage, so that the alert rules can pass it on to the person on duty.
+func (e exposition) advice(all []control.Alarm) {
+	info := e.gauge("outage_advice_info", "The leading critical alarm of a service, with its cause and advice. Always 1.",
+		"service", "code", "cause", "advice")
+	exported := map[string]bool{}
+	for _, a := range all {
+		if alarm.IsOutage(a.Code) && a.Follows == "" && !a.Drill && !exported[a.Service] {
+			exported[a.Service] = true
+			info.set(1, a.Service, a.Code, string(a.Cause), a.Advice)
+		}
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -21,6 +22,7 @@ import (
 	"rhid/announce/bgp"
 	"rhid/checks"
 	"rhid/cluster"
+	"rhid/internal/api/control"
 	"rhid/internal/api/report"
 	"rhid/internal/config"
 	"rhid/internal/config/model"
@@ -215,6 +217,21 @@ func TestHolderWithoutObservableRoutersCounts(t *testing.T) {
 	snap.View.Nodes[0].State.Services["s0"] = state
 	if _, text := scrape(t, staticSource{snap: snap}); !strings.Contains(text, `rhid_service_holders{service="s0"} 1`) {
 		t.Error(text)
+	}
+}
+
+func TestOutageExportsItsAdviceOnce(t *testing.T) {
+	snap := busy(t, 1)
+	snap.Alarms = []control.Alarm{
+		{Code: control.AlarmUnreachable, What: "s0", Service: "s0"},
+		{Code: control.AlarmClientsFailing, What: "s0@lb-1", Service: "s0", Cause: "every-firewall"},
+		{Code: control.AlarmClientsFailing, What: "s0@lb-2", Service: "s0", Cause: "every-firewall"},
+	}
+	_, text := scrape(t, staticSource{snap: snap})
+	series := regexp.MustCompile(`(?m)^rhid_outage_advice_info.*`).FindAllString(text, -1)
+	const want = `nft list ruleset.*,cause="every-firewall",code="clients-failing",service="s0"} 1`
+	if len(series) != 1 || !regexp.MustCompile(want).MatchString(series[0]) {
+		t.Errorf("got %q, want one series with %s", series, want)
 	}
 }
 
