@@ -18,7 +18,7 @@ type Event struct {
 	Drill   bool      `json:"drill,omitempty"` // caused by a drill, not by a fault
 
 	ServiceState ServiceState `json:"service_state,omitempty"` // when an alarm of the service began or ended
-	Alarm        *AlarmFields `json:"alarm,omitempty"`         // of an alarm or a failover; nil if a release before 0.6.0 recorded or passed it on
+	Alarm        *AlarmFields `json:"alarm,omitempty"`         // of an alarm or a failover; nil if an older release recorded or passed it on
 
 	Shadow bool `json:"shadow,omitempty"` // in shadow mode: nothing was done
 

@@ -192,10 +192,10 @@ func (s *Snapshot) clientsFailSince(r *Service) time.Time {
 	return since
 }
 
-// Onset returns when the fault behind an alarm began, if it is one that a failover may end. It returns zero otherwise.
+// Onset returns when the fault behind an alarm began, if it is one that comes with a failover. It returns zero otherwise.
 func (s *Snapshot) Onset(a *control.Alarm) time.Time {
 	switch {
-	case alarm.CausesFailover(a.Code):
+	case alarm.CausesFailover(a.Code), a.Code == control.AlarmNoStandby, a.Code == control.AlarmFewHolders:
 		return a.Since
 	case !alarm.IsOutage(a.Code):
 		return time.Time{}

@@ -18,6 +18,9 @@ const (
 	// which is a year ahead. So a resolved alert is repeated, for as long as Prometheus repeats its resolved
 	// alerts.
 	resolvedRetention = 15 * time.Minute
+
+	// followerLag is how much later another node's journal may show the end of the same fault.
+	followerLag = 5 * time.Second
 )
 
 // trackedAlarm merges the reports of one alarm by several nodes.
@@ -167,6 +170,16 @@ func (n *Notifier) pendingAlarms(now time.Time) []Alert {
 	}
 	slices.SortFunc(pending, func(a, b Alert) int { return cmp.Or(a.Began.Compare(b.Began), cmp.Compare(a.ID, b.ID)) })
 	return n.withoutEarlyWarnings(n.withOnePageForLostSite(pending), now)
+}
+
+// holdFollowers keeps the warnings that follow from another alarm back for followerLag more. When a fault is repaired,
+// the end of its alarm may arrive before the ends of its consequences, which would otherwise be sent as new faults.
+func (n *Notifier) holdFollowers(now time.Time) {
+	for id := range n.leadingAlarms() {
+		if a := n.alarms[id]; !a.isOutage() && a.dueAt.Before(now.Add(followerLag)) {
+			a.dueAt = now.Add(followerLag)
+		}
+	}
 }
 
 // withoutEarlyWarnings holds back a node's warning for one batch interval, so that the same warning of other nodes,

@@ -131,6 +131,7 @@ func (n *Notifier) readJournal() {
 		}
 	}
 	n.trackOutages(time.Now())
+	n.holdFollowers(time.Now())
 	n.pruneAlarms()
 }
 

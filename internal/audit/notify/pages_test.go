@@ -100,6 +100,13 @@ func TestWhatAFaultSends(t *testing.T) {
 			},
 			[]string{"11s failover web taken over host-firewall", "5m4s stepped-down web@b begins host-firewall"},
 		},
+		"the end of a consequence arrives late": {
+			[]entry{
+				{at: 0, code: failover, subject: "web@b"}, {at: 4, onset: 0, until: 11, code: control.AlarmCannotServe, subject: "web@b"},
+				{at: 4, onset: 0, until: 15, code: control.AlarmNoStandby, subject: "web"},
+			},
+			[]string{"7s failover web taken over"},
+		},
 		"a failover hides no fault of another node": {
 			[]entry{{at: 0, code: failover, subject: "web@b"}, {at: 4, onset: 1, code: control.AlarmCannotServe, subject: "web@c"}},
 			[]string{"7s failover web taken over", "12s cannot-serve web@c begins"},

@@ -141,7 +141,8 @@ func TestVerdicts(t *testing.T) {
 		},
 		"slow logins": {udp, phases{{8, 2, counts{Failed: 1, Silent: 1}}, {8, 2, served}}, []string{"served"}},
 		"no listener and no client": {
-			lost, phases{{3, 1, counts{Listener: clientwatch.NoListener}}, {1, 1, counts{Listener: clientwatch.Listens}}}, []string{":no-listener", "-"},
+			lost, phases{{3, 1, counts{Listener: clientwatch.NoListener}}, {1, 1, counts{Listener: clientwatch.Listens}}},
+			[]string{":no-listener", "-"},
 		},
 		"UDP from a wrong address": {udp, phases{{10, 3, counts{Failed: 1, Misaddressed: 1}}}, []string{"failing:wrong-source"}},
 		"nothing arrives":          {lost, phases{{7, 0, counts{}}, {1, 1, served}}, []string{"cut-off", "served"}},
