@@ -27,8 +27,10 @@ type Situation struct {
 	WasFiltered bool
 	// NewConnectionsFailed means that peers have failed in this outage, and only because they dropped new connections.
 	NewConnectionsFailed bool
-	// SteppedDown means that this node announces as the last resort.
-	SteppedDown bool
+	// HasFailed means that this node announces as the last resort, or is being tried again in the same outage.
+	HasFailed bool
+	// CanBeUndone means that the previous active node would take the service back if this node stepped down.
+	CanBeUndone bool
 	// SharesFlows means that the routers spread the traffic over this node and others, so a loss is not known to be here.
 	SharesFlows bool
 	// Standbys says whether another node would serve a port that fails here.

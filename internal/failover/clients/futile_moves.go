@@ -24,8 +24,9 @@ type Standbys struct {
 // isMoveFutile decides whether the service stays although the clients of a port fail.
 //
 // It stays, with a critical alarm, if it has clients to lose, and no standby listens on the port or every standby is known to drop
-// new connections too. It also stays if the dropped connections have followed it here and other clients are served,
-// unless a standby is known to accept them. It moves as soon as that knowledge changes, or the established connections fail too.
+// new connections too. Without clients, one standby is tried. The service also stays if the dropped connections have followed it
+// here and other clients are served, unless a standby is known to accept them. It moves as soon as that knowledge changes, or
+// the established connections fail too.
 //
 // Without this rule, a rule set that reaches every host would reset the terminals for nothing, and a monitor would move the
 // service again and again.
@@ -40,12 +41,11 @@ func (w *Watch) isMoveFutile(e cluster.ClientEvidence, in *Situation) bool {
 		return true
 	case !w.dropsOnlyNewConnections(e) || slices.Contains(in.Standbys.OneAccepts, port):
 		return false
-	case slices.Contains(in.Standbys.NoneAccepts, port) && w.hasClients():
+	case slices.Contains(in.Standbys.NoneAccepts, port) && (w.hasClients() || p.loss.followsFailure):
 		return true
-	case in.SteppedDown || v.hasLostPathProbes():
-		return false
 	default:
-		return p.awaitsClients || (p.loss.cameWithService && w.hasWorked && w.hasClients())
+		othersAreServed := w.hasWorked && w.hasClients() && !v.hasLostPathProbes()
+		return p.awaitsClients || (p.loss.cameWithService && othersAreServed)
 	}
 }
 

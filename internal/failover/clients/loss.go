@@ -50,11 +50,21 @@ func (w *Watch) trackLosses(in *Situation, now time.Time) {
 				p.loss.connectedBefore = p.loss.knownFilter && w.connected[target{address, key}]
 			}
 			w.rememberConnection(target{address, key}, p.hasCompletedDuringLoss())
-			if in.NewConnectionsFailed && !p.loss.beganHere {
-				p.loss.followsFailure = true
-				p.loss.cameWithService = true
-			}
+			p.loss.follow(in)
 		}
+	}
+}
+
+// follow records what the attempts of the nodes say about a loss. Nothing excuses a loss at which this node has failed itself.
+func (l *portLoss) follow(in *Situation) {
+	switch {
+	case in.HasFailed:
+		l.knownFilter = false
+		l.followsFailure = false
+		l.cameWithService = false
+	case in.NewConnectionsFailed && !l.beganHere:
+		l.followsFailure = true
+		l.cameWithService = true
 	}
 }
 
@@ -81,7 +91,7 @@ func (v *vip) hasLostPathProbes() bool { return !v.wholeLossSince.IsZero() && !v
 
 func (p *port) beginLoss(loss *Loss, key clientwatch.Port, now time.Time) {
 	p.loss = portLoss{since: now, beganHere: loss.PassedHere}
-	if !loss.PassedHere && loss.Filter.concerns(key) {
+	if !loss.PassedHere && loss.isKnownFilterAt(key) {
 		p.loss.knownFilter = true
 		p.loss.cameWithService = loss.FilterCameWithService
 	}
@@ -90,9 +100,11 @@ func (p *port) beginLoss(loss *Loss, key clientwatch.Port, now time.Time) {
 	}
 }
 
-// concerns reports whether the loss that a filter causes has a port. Every loss has the UDP ports.
-func (f Filter) concerns(key clientwatch.Port) bool {
-	return f.WholeVIP || slices.Contains(f.Ports, key.Number) || (key.UDP && f.Ports != nil)
+// isKnownFilterAt reports whether the known filter explains the loss at a port. One that drops only the path probes explains
+// no loss of service probes. Every loss has the UDP ports.
+func (l *Loss) isKnownFilterAt(key clientwatch.Port) bool {
+	f := l.Filter
+	return (f.WholeVIP && l.Ports == nil) || slices.Contains(f.Ports, key.Number) || (key.UDP && f.Ports != nil)
 }
 
 // failuresConfirmLoss decides whether the failures at a port show that its lost probes concern the clients.

@@ -157,6 +157,10 @@ func TestFailuresWhileProbesAreLost(t *testing.T) {
 		"the terminals cannot return": {
 			in: successor, idle: true, phases: []phase{fails(3*second, dropped, counts{})}, within: quietPause + second,
 		},
+		"every other node drops them": {
+			in: Situation{NewConnectionsFailed: true, Standbys: allDrop.Standbys}, idle: true, phases: []phase{fails(second, dropped, counts{})},
+		},
+		"this node has failed before": {in: Situation{HasFailed: true}, loss: known, phases: []phase{monitor}, within: lossTime},
 		"a standby accepts them": {
 			in: Situation{NewConnectionsFailed: true, Standbys: Standbys{OneAccepts: port}}, phases: []phase{monitor}, within: lossTime,
 		},

@@ -39,17 +39,19 @@ func (f *vipFacts) isPauseOfQuietClients(silence, lossTime time.Duration) bool {
 // filterExplainsLoss decides whether a node without connections may put lost probes down to a filter until a client fails.
 //
 // It may if the probes were known to be filtered when the loss began, usually at the node that was active before. It also may if
-// service probes that used to pass here still arrive at a port with a listener: this host's firewall drops them, and any client
-// that it drops too will be seen.
+// the service probes still arrive at a port with a listener: this host's firewall drops them, and any client that it drops
+// too will be seen. A planned move does not wait for such a client, because it can still be undone.
 //
 // Without this rule, a new allow list would move a service whose clients are rare, or that has only just moved.
 //
 // Scripts: filter-outlasts-failover, allow-list-before-rare-clients.
 func (w *Watch) filterExplainsLoss(in *Situation) bool {
+	mayWait := !in.HasFailed && !in.CanBeUndone
 	isExplained := func(v *vip) bool {
 		for _, p := range v.ports {
-			hostDropsProbes := p.loss.beganHere && !p.seen.arrivals.probedAt.Before(p.loss.since) && !p.lacksListener()
-			if p.awaitsClients || (hostDropsProbes && !v.hasLostPathProbes()) {
+			probesArrive := !p.loss.since.IsZero() && !p.seen.arrivals.probedAt.Before(p.loss.since)
+			hostDropsProbes := probesArrive && !p.lacksListener() && !v.hasLostPathProbes()
+			if p.awaitsClients || (hostDropsProbes && mayWait) {
 				return true
 			}
 		}

@@ -45,12 +45,23 @@ func (s *Service) ForClients(own *Own, suspected []netip.Prefix) (in clients.Sit
 	j := judge{s, own}
 	in.Suspected = suspected
 	in.Settled = s.view.Elapsed(own.ExportedSince, s.settleTime())
-	in.SteppedDown = own.SteppedDown
+	in.HasFailed = own.SteppedDown || s.view.Reported(s.self()).LastAttempt().Round > 0
 	in.NewConnectionsFailed = !own.SteppedDown && s.onlyNewConnectionsFailed()
+	in.CanBeUndone = s.anyLivePeer(func(state cluster.ServiceState) bool { return state.HandsOver })
 	in.WasFiltered = s.wasFiltered()
 	in.SharesFlows = j.sharesFlows() && j.drawsFlows()
 	in.Standbys = s.describeStandbys()
 	return in
+}
+
+// anyLivePeer reports that the state of some live peer matches.
+func (s *Service) anyLivePeer(match func(cluster.ServiceState) bool) bool {
+	for peer := range s.view.Node.LivePeers {
+		if match(peer.Service(s.view.Name)) {
+			return true
+		}
+	}
+	return false
 }
 
 // onlyNewConnectionsFailed reports that some peer's attempt has failed in the first round of this outage, and every such attempt for
@@ -133,12 +144,7 @@ func (s *Service) peerServesClients(vip netip.Prefix) bool {
 
 // anyPeerSees reports that a peer has a certain verdict on the clients of a VIP.
 func (s *Service) anyPeerSees(vip netip.Prefix, verdict cluster.ClientVerdict) bool {
-	for peer := range s.view.Node.LivePeers {
-		if countPorts(peer.Service(s.view.Name).Clients, vip, verdict) > 0 {
-			return true
-		}
-	}
-	return false
+	return s.anyLivePeer(func(state cluster.ServiceState) bool { return countPorts(state.Clients, vip, verdict) > 0 })
 }
 
 // countPorts returns how many ports of a VIP have a verdict.

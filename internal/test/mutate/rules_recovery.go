@@ -10,7 +10,7 @@ var recoveryRules = []rule{
 	{"quiet-terminals", "clients/decide.go", "w.staysWhileQuiet(in)", "!OFF && $"},
 	{"closed-everywhere", "clients/futile_moves.go", "slices.Contains(in.Standbys.NoneListens, e.Port)", "!OFF && $"},
 	{"dropped-everywhere", "clients/futile_moves.go", "slices.Contains(in.Standbys.NoneAccepts, port)", "!OFF && $"},
-	{"monitor-polls-closed-port", "clients/futile_moves.go", "p.loss.cameWithService && w.hasWorked", "!OFF && $"},
+	{"monitor-polls-closed-port", "clients/futile_moves.go", "p.loss.cameWithService && othersAreServed", "!OFF && $"},
 	{"router-drops-port", "clients/verdicts.go", "p.seen.arrivals.isCutOff(began, now, lossTime)", "!OFF && $"},
 	{"router-drops-probes", "clients/probe_filter.go", "a.withoutProbes", "!OFF && $"},
 	{"backup-stagger", "recovery/turns.go", "t.seen.ahead = in.Ahead", "if OFF { in.Ahead = 0 }; $"},
