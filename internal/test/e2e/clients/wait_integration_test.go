@@ -67,7 +67,8 @@ func TestSharedFaultIsOneProblem(t *testing.T) {
 	p.WaitFor("advice about the firewall of both nodes", patience, func() bool {
 		status := p.status(p.lb1)
 		groups := control.GroupAlarms(status.Alarms, status.Node)
-		return len(groups) == 1 && groups[0].Cause == alarm.CauseHostFirewall && len(groups[0].FailedNodes()) == 2
+		searchHasEnded := len(groups) == 1 && groups[0].Code == control.AlarmClientsFailing
+		return searchHasEnded && groups[0].Cause == alarm.CauseHostFirewall && len(groups[0].FailedNodes()) == 2
 	})
 	const advice = `Advice: .*firewall`
 	p.wantCommand(p.lb1, "status", "1", `is down; .* 1 alarm .*ALARM clients-failing .*`+advice)
