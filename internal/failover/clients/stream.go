@@ -19,6 +19,8 @@ const (
 	pauseFactor = 3
 	// minFailures is 2, because a single failure may be a lost packet.
 	minFailures = 2
+	// maxWeight is for how many attempts one report counts at most, so that a scanner's burst hides no rise in the failures.
+	maxWeight = 4
 	// quietPause is how long quiet terminals may take to send again, and so to notice a failover.
 	quietPause = 40 * time.Second
 	// workingMemory is for how long the reports count a connection as working after its last packet.
@@ -60,7 +62,9 @@ func (s *streams) record(r clientwatch.PortReport, failed int, now time.Time, lo
 		s.older.at = now
 		s.newer.at = now
 	}
-	s.total = tally{at: now, completed: s.total.completed + r.Completed, failed: s.total.failed + failed}
+	s.total.at = now
+	s.total.completed += min(r.Completed, maxWeight)
+	s.total.failed += min(failed, maxWeight)
 	if now.Sub(s.newer.at) >= timing.ClientSilence {
 		s.older = s.newer
 		s.newer = s.total
