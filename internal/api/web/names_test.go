@@ -41,8 +41,8 @@ func TestQueriesNameMetricsThatExist(t *testing.T) {
 	snap.Services[0].Plan.Candidates = []services.Candidate{{Node: "lb-1"}}
 	snap.Model.Config.Cluster.StandbyProbes = true
 	snap.Services[0].InDrill = true
-	snap.Alarms = append(snap.Alarms, control.Alarm{Code: control.AlarmNoStandby, Drill: true})
-	snap.Alarms = append(snap.Alarms, control.Alarm{Code: control.AlarmAllDown, Service: "s0"})
+	snap.Alarms = append(snap.Alarms,
+		control.Alarm{Code: control.AlarmNoStandby, Drill: true}, control.Alarm{Code: control.AlarmAllDown, Service: "s0"})
 	snap.PeerAlarms = []control.Alarm{{Code: control.AlarmNeighbourDown, Node: "lb-2"}}
 	snap.Services[0].Model.Conf.KeepConnections = true
 	_, text := scrape(t, staticSource{snap: snap})

@@ -35,22 +35,28 @@ func (v *VIP) judgeState() {
 		if !h.On || h.paused {
 			continue
 		}
-		a := w.driver.Assess(h, v.Service)
-		switch {
-		case a.Delivery == control.DeliveryServed && failing != nil:
-			exception := w.excuseState(h, failing.noticeable > stateBound+w.CheckDelay)
-			if exception == NoException && !slices.ContainsFunc(v.clients, (*client).failsUnacceptably) {
-				exception = Accepted
-			}
-			w.record(FalseUp, exception, "%s has failed for %s, and %s reports the service as %s", failing, failing.outage, h, a.State)
-		case a.Delivery == control.DeliveryFailed && served >= 0:
-			c := v.clients[served]
-			exception := w.excuseState(h, c.isListed() && c.isSeenServed())
-			if exception == NoException && v.strangersExplainReport(stateBound) {
-				exception = Accepted
-			}
-			w.record(FalseDown, exception, "%s has been served for %s, and %s reports the service as down: %s", c, c.uptime, h, a.Summary)
+		v.judgeStateAt(h, failing, served)
+	}
+}
+
+// judgeStateAt checks one node's report against a client that fails, if any, and the index of one that is served, or -1.
+func (v *VIP) judgeStateAt(h *Host, failing *client, served int) {
+	w := v.w
+	a := w.driver.Assess(h, v.Service)
+	switch {
+	case a.Delivery == control.DeliveryServed && failing != nil:
+		exception := w.excuseState(h, failing.noticeable > stateBound+w.CheckDelay)
+		if exception == NoException && !slices.ContainsFunc(v.clients, (*client).failsUnacceptably) {
+			exception = Accepted
 		}
+		w.record(FalseUp, exception, "%s has failed for %s, and %s reports the service as %s", failing, failing.outage, h, a.State)
+	case a.Delivery == control.DeliveryFailed && served >= 0:
+		c := v.clients[served]
+		exception := w.excuseState(h, c.isListed() && c.isSeenServed())
+		if exception == NoException && v.strangersExplainReport(stateBound) {
+			exception = Accepted
+		}
+		w.record(FalseDown, exception, "%s has been served for %s, and %s reports the service as down: %s", c, c.uptime, h, a.Summary)
 	}
 }
 
