@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -192,9 +193,11 @@ func TestAvailabilityOfReleasedJournals(t *testing.T) {
 			t.Fatal(err)
 		}
 		all := readAvailability(t, dir, Query{From: checked.From.Add(-time.Hour), To: checked.To})
-		hasFigure := slices.ContainsFunc(all, func(a Availability) bool { return a.Percent != nil && a.UnknownSeconds >= 3599 })
-		if !hasFigure {
-			t.Errorf("%s: no service has a percentage, and an unknown hour before the journal: %+v", dir, all)
+		// The nodes of this journal ran for a few seconds without probes, and recorded all of them as unverified.
+		wantsPercent := !strings.Contains(dir, "/recovered/")
+		isReported := func(a Availability) bool { return (a.Percent != nil) == wantsPercent && a.UnknownSeconds >= 3599 }
+		if !slices.ContainsFunc(all, isReported) {
+			t.Errorf("%s: want an unknown hour before the journal, and a percentage: %t; got %+v", dir, wantsPercent, all)
 		}
 	}
 }
