@@ -180,6 +180,9 @@ func (g *AlarmGroup) FailedNodes() []string {
 		return nil
 	}
 	nodes := slices.Clone(g.Nodes)
+	if g.Code == AlarmClientsFailing && g.AffectedNode == "" { // The node that keeps the service need not have stepped down.
+		nodes = append(nodes, g.InvolvedNodes...)
+	}
 	for i := range g.Followers {
 		if follower := &g.Followers[i]; follower.Code == AlarmSteppedDown {
 			nodes = append(nodes, follower.Nodes...)
