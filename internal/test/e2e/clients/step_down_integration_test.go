@@ -42,6 +42,7 @@ func TestPortClosedEverywhereCountsAgainstNoNode(t *testing.T) {
 	type closure struct {
 		begin  func(*pair) (reopen func())
 		length time.Duration
+		design design
 	}
 	atRouter := func(match string) func(*pair) func() {
 		return func(p *pair) func() { return filter("forward", match+" drop", p.router) }
@@ -50,11 +51,12 @@ func TestPortClosedEverywhereCountsAgainstNoNode(t *testing.T) {
 		return filter("input", toVIP+" tcp dport { 443, 8583 } tcp flags & (syn | ack) == syn drop", p.hosts()...)
 	}
 	runLabs(t, map[string]closure{
-		"both ports":        {atRouter(toPorts), time.Minute},
-		"one port":          {atRouter(toVIP + " tcp dport 8583"), 15 * time.Second},
-		"SYNs for a moment": {hostsDropSYNs, 3500 * time.Millisecond},
+		"both ports": {atRouter(toPorts), time.Minute, design{}},
+		"one port":   {atRouter(toVIP + " tcp dport 8583"), 15 * time.Second, design{}},
+		// Standby probes would show that every host drops the SYNs, and no node would step down.
+		"SYNs for a moment": {hostsDropSYNs, 3500 * time.Millisecond, design{noStandbyProbes: true}},
 	}, func(t *testing.T, c closure) {
-		p := startPair(t, design{})
+		p := startPair(t, c.design)
 		p.busyTerminals(firstPort)
 		p.busyTerminals(secondPort)
 		prober := p.newConnections(secondPort, 20)
