@@ -239,13 +239,14 @@ func phaseOf(p *capture.Packet, dir direction) phase {
 }
 
 // senderOf returns who has sent a packet to a VIP, or 0 if the packet does not show that.
-// An unmarked reset does not, because a prober's kernel answers a SYN-ACK with one.
+// A reset does not: a prober's kernel answers a SYN-ACK with an unmarked one, and a service probe's own reset
+// also passes a router that drops its SYN.
 func senderOf(p *capture.Packet) Senders {
 	switch {
-	case probemark.IsProbe(p):
-		return Probes
 	case p.Flags&capture.RST != 0:
 		return 0
+	case probemark.IsProbe(p):
+		return Probes
 	}
 	return Clients
 }

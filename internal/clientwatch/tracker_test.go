@@ -319,6 +319,7 @@ func TestSourcePortMakesNoProbe(t *testing.T) {
 		{"0 > S 99; 300", Clients, PortReport{Failed: 1, Ignored: true}},
 		{"0 > S 99; 1 < SA 499 100; 2 > A 100 500; 300", Clients, PortReport{Completed: 1}},
 		{"0 > A 100 500 10; 200 > A 100 500 10; 300", Clients, PortReport{Stalled: 1, Unacknowledged: 1, Unanswered: 1, Ignored: true}},
+		{"250 > RP 100; 2000", 0, PortReport{}},
 		{"0 > SP 99; 250 > RP 100; 250 > SP 99; 2000", Probes, PortReport{}},
 		{"0 > SP 99; 1 < SA 499 100; 2 > RZ 100; 2 > RP 100; 2000", Probes, PortReport{}},
 		{"0 > SP 99; 1 < RA 0 100; 2000", Probes, PortReport{}},
