@@ -54,6 +54,7 @@ type Report struct {
 	// It is also true while sampling or an overrun of the capture may hide such a packet.
 	Packets bool
 	// Senders says whose packets have arrived at each listed port. It has no entry for a port at which nothing has arrived.
+	// The entry of Port{} leaves the probes out.
 	Senders map[Port]Senders
 	// Before is in the first report only. It has the established sockets when the watch began.
 	Before map[Port]Established

@@ -200,7 +200,7 @@ func (v *vip) listed(port Port) Port {
 }
 
 func (v *vip) noteSender(port Port, sender Senders) {
-	if port.Number == 0 || sender == 0 {
+	if sender == 0 || (port.Number == 0 && sender == Probes) {
 		return
 	}
 	if v.senders == nil {

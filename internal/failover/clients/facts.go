@@ -17,6 +17,7 @@ type vipFacts struct {
 	reported    bool // At least one report has arrived.
 	blind       bool // In the latest report, the kernel could not show the packets.
 	connections bool // The VIP has established connections that a move would reset.
+	unlisted    bool // Packets have arrived for a port that the service does not list.
 
 	packetAt   time.Time // The latest packet arrived then, from a client or a probe.
 	gapEndedAt time.Time // A packet last ended a silence then. It is zero if a probe has arrived since.
@@ -109,6 +110,7 @@ func (f *vipFacts) recordPackets(r *clientwatch.Report, began, now time.Time) {
 		}
 		f.packetAt = now
 	}
+	f.unlisted = f.unlisted || r.Senders[clientwatch.Port{}]&clientwatch.Clients != 0
 	for _, senders := range r.Senders {
 		if senders&clientwatch.Probes != 0 {
 			f.gapEndedAt = time.Time{}

@@ -1,8 +1,10 @@
 package clients
 
 import (
+	"slices"
 	"time"
 
+	"rhid/cluster"
 	"rhid/internal/failover/timing"
 )
 
@@ -39,23 +41,28 @@ func (f *vipFacts) isPauseOfQuietClients(silence, lossTime time.Duration) bool {
 // filterExplainsLoss decides whether a node without connections may put lost probes down to a filter until a client fails.
 //
 // It may if the probes were known to be filtered when the loss began, usually at the node that was active before. It also may if
-// the service probes still arrive at a port with a listener: this host's firewall drops them, and any client that it drops
-// too will be seen. A planned move does not wait for such a client, because it can still be undone.
+// this host's firewall drops the service probes, because any client that it drops too will be seen. The node does not wait for that
+// client if a standby is known to accept the port, or if a planned move can still be undone: the move then costs nobody anything.
 //
 // Without this rule, a new allow list would move a service whose clients are rare, or that has only just moved.
 //
-// Scripts: filter-outlasts-failover, allow-list-before-rare-clients.
+// Scripts: filter-outlasts-failover, allow-list-before-rare-clients, idle-service-leaves-firewall.
 func (w *Watch) filterExplainsLoss(in *Situation) bool {
 	mayWait := !in.HasFailed && !in.CanBeUndone
-	isExplained := func(v *vip) bool {
-		for _, p := range v.ports {
-			probesArrive := !p.loss.since.IsZero() && !p.seen.arrivals.probedAt.Before(p.loss.since)
-			hostDropsProbes := probesArrive && !p.lacksListener() && !v.hasLostPathProbes()
-			if p.awaitsClients || (hostDropsProbes && mayWait) {
+	for address, v := range w.vips {
+		for key, p := range v.ports {
+			standbyAccepts := slices.Contains(in.Standbys.OneAccepts, cluster.ServicePort{VIP: address, Port: key.Number})
+			if p.awaitsClients || (v.wouldSeeFailingClient(p) && mayWait && !standbyAccepts) {
 				return true
 			}
 		}
-		return false
 	}
-	return in.WasFiltered || w.anyVIP(isExplained)
+	return in.WasFiltered
+}
+
+// wouldSeeFailingClient reports that the lost service probes of a port arrive at a listener's host, as any client's SYN would.
+// Clients of a port that the service does not list could fail unseen.
+func (v *vip) wouldSeeFailingClient(p *port) bool {
+	probesArrive := !p.loss.since.IsZero() && !p.seen.arrivals.probedAt.Before(p.loss.since)
+	return probesArrive && !p.lacksListener() && !v.hasLostPathProbes() && !v.seen.unlisted
 }
