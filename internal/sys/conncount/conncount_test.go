@@ -105,7 +105,7 @@ func TestHandshakeOfServiceProbeIsNoConnection(t *testing.T) {
 		want  bool
 	}{{sockets.Opening, 0xf007, false}, {sockets.Opening, 0xf107, true}, {sockets.Established, 0xf007, true}} {
 		s := sockets.Socket{
-			State: tt.state, Retransmits: 1,
+			State: tt.state,
 			Local: netip.MustParseAddrPort("[fd00::1]:443"), Remote: netip.AddrPortFrom(netip.MustParseAddr("fd00::2"), tt.port),
 		}
 		if got := hasRemoteClient(s); got != tt.want {

@@ -90,12 +90,12 @@ func isProbeEcho(p *capture.Packet, requestType byte) bool {
 }
 
 // IsAbandonedHandshake reports whether a socket may be what is left of a service probe whose reset did not arrive.
-// The kernel keeps such a socket for a minute.
+// That happens when the route moves between its SYN and its reset. The kernel keeps such a socket for a minute.
 //
 // The kernel's tables do not show a SYN's window, so this has to go by the port. It matches no client that is being
-// served: the handshake must be incomplete, and the server must already have repeated its SYN-ACK.
+// served, because the handshake must be incomplete.
 func IsAbandonedHandshake(s sockets.Socket) bool {
-	return s.State == sockets.Opening && s.Retransmits > 0 && isProbePort(s.Remote.Port())
+	return s.State == sockets.Opening && isProbePort(s.Remote.Port())
 }
 
 func isProbePort(port uint16) bool { return port >= FirstPort && port < FirstPort+Ports }

@@ -70,19 +70,17 @@ func TestIsProbe(t *testing.T) {
 
 func TestIsAbandonedHandshake(t *testing.T) {
 	for _, c := range []struct {
-		state       sockets.States
-		retransmits int
-		port        uint16
-		want        bool
+		state sockets.States
+		port  uint16
+		want  bool
 	}{
-		{sockets.Opening, 1, 61440, true},
-		{sockets.Opening, 5, 61695, true},
-		{sockets.Opening, 1, 61439, false},
-		{sockets.Opening, 1, 61696, false},
-		{sockets.Opening, 0, 61440, false},
-		{sockets.Established, 1, 61440, false},
+		{sockets.Opening, 61440, true},
+		{sockets.Opening, 61695, true},
+		{sockets.Opening, 61439, false},
+		{sockets.Opening, 61696, false},
+		{sockets.Established, 61440, false},
 	} {
-		s := sockets.Socket{State: c.state, Retransmits: c.retransmits, Remote: netip.AddrPortFrom(netip.MustParseAddr("10.0.0.2"), c.port)}
+		s := sockets.Socket{State: c.state, Remote: netip.AddrPortFrom(netip.MustParseAddr("10.0.0.2"), c.port)}
 		if got := IsAbandonedHandshake(s); got != c.want {
 			t.Errorf("%+v: got %t", c, got)
 		}
