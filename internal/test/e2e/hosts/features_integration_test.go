@@ -128,6 +128,9 @@ func (f *featureLab) prepareHosts() {
 	}
 	for _, vip := range slices.Concat(f.atm, f.pos) {
 		f.onBoth(fmt.Sprintf("%s route add local %s %s", ipCommand(vip), vip, place))
+		if f.features.has(withVRF) && vip.Is4() { // Linux answers only from an address that the default VRF has too.
+			f.onBoth(fmt.Sprintf("ip route add local %s dev blue table local", vip))
+		}
 	}
 }
 
