@@ -52,6 +52,10 @@ func TestAdviceFollowsTheEvidence(t *testing.T) {
 			active: state{Readiness: tested(cluster.StandbyAccepts)}, other: steppedDown, inOutage: true,
 			want: []string{"stepped-down host-firewall", "vip-unreachable host-firewall"}, says: "nft list ruleset", omits: "router",
 		},
+		"only probes have shown the host's fault": {
+			active: state{Readiness: tested(cluster.StandbyAccepts)}, other: steppedDown, inOutage: true,
+			want: []string{"stepped-down host-firewall", "vip-unreachable host-firewall"}, says: "rate limit", omits: "clients have failed",
+		},
 		"an allow list drops every standby probe": {
 			active: state{Readiness: tested(cluster.StandbyDrops)}, other: steppedDown,
 			want: []string{"stepped-down "}, says: "routers", omits: "nft",

@@ -177,13 +177,21 @@ func (s *Snapshot) unreachableAlarms(r *Service, evidence []control.Evidence) []
 		alarms[0].Cause = alarm.CauseNothingArrives
 	case hostFault != "":
 		alarms[0].Cause = hostFault
-		alarms[0].Detail += "; clients have failed at " + node + describeCause(hostFault, ": ")
+		alarms[0].Detail += "; " + describeHostFault(node, hostFault)
 	case s.failsOnlyAtPorts(r):
 		alarms[0].Cause = alarm.CausePortsLost
 	case isLostNow:
 		alarms[0].Detail += routerFilterHint
 	}
 	return alarms
+}
+
+// describeHostFault says why a node has stepped down. It does not speak of clients, because probes may be the only evidence.
+func describeHostFault(node string, cause alarm.Cause) string {
+	if cause == alarm.CauseNoListener {
+		return "nothing listens at " + node
+	}
+	return node + " has a listener, but its firewall or a rate limit drops new connections"
 }
 
 const routerFilterHint = "; if the routers have no route to it, their filter may lack it: compare it with rhid config router"
