@@ -4,7 +4,6 @@ package packaging
 
 import (
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
@@ -81,9 +80,7 @@ func (d *deployment) runWeek() {
 	d.step("a proxy dies", d.killProxy)
 	d.step("a standby's firewall loses a port", d.blockStandby)
 	d.step("a host dies", d.loseHost)
-	if slices.Contains(d.variant, "BGP") { // With OSPF the return loses connections: see "Limits" in docs/how-to/ospf.md.
-		d.step("a site is lost and returns", d.loseSite)
-	}
+	d.step("a site is lost and returns", d.loseSite)
 	d.step("every firewall loses a port", d.closePortEverywhere)
 }
 

@@ -149,12 +149,13 @@ func (e *Engine) updateRoute(s *service) {
 	}
 	if s.retention != nil {
 		in := retention.Input{
-			Plan: &s.plan, Announced: announced, HasRoute: e.exports.HasRoute(s.view.Model), ExportTimeout: s.export.Timers.Timeout(),
-			Paused: s.evidence.MayBePaused,
+			Plan: &s.plan, Announced: announced, ExportTimeout: s.export.Timers.Timeout(), Paused: s.evidence.MayBePaused,
+			HasRoute: e.exports.HasRoute(s.view.Model) && !s.staleLSA.isPending(),
 		}
 		in.Bound, in.BindingKnown = e.exports.Bound(s.view.Model)
 		route = s.retention.Adjust(route, in)
 	}
+	route = s.replaceStaleLSA(route, e.shutdown.phase)
 	if route == s.route {
 		return
 	}

@@ -97,10 +97,10 @@ func (s *service) published(phase Phase) cluster.ServiceState {
 	switch {
 	case s.handover.State.IsGuarded(): // `drain --wait` of every release waits while Left is set
 		state.Left = "waiting for path probes to confirm the withdrawal"
-	case !state.Announcing && exported.Left == "" && counting:
+	case !state.Announcing && s.remainingRoute() == "" && counting:
 		state.Left = "counting its connections"
 	case !state.Announcing:
-		state.Left = exported.Left
+		state.Left = s.remainingRoute()
 	case exported.All:
 		state.Places = exported.Places
 	default:
