@@ -11,6 +11,7 @@ import (
 	"rhid/internal/failover/drill"
 	"rhid/internal/failover/observed"
 	"rhid/internal/failover/status"
+	"rhid/internal/failover/timing"
 )
 
 // This file feeds the status, the alarms and the journal. Nothing in it changes a route.
@@ -37,16 +38,28 @@ func (e *Engine) trackAlarms(s *service) {
 // mayBeServedUnheard decides whether a node that knows of no active node refrains from reporting an outage.
 //
 // It refrains if a candidate is unheard, and either this node's own link or router is silent, or another host
-// answers its probes. The unheard node may then be serving.
+// answers its probes. The unheard node may then be serving. A silence counts until Rejoin (3 s) after its end, because the
+// router answers before its routes and gossip are back.
 //
 // Without this rule, a node that is cut off would raise a critical alarm for a service whose clients are served.
 //
-// Script: cut-off-node-claims-no-outage.
+// Scripts: cut-off-node-claims-no-outage, returning-site-claims-no-outage.
 func (s *service) mayBeServedUnheard(network *observed.Network) bool {
+	isSilent := network.OwnLinkDown() || (s.contact.listens && network.RouterSilent())
+	if s.silence.ongoing && !isSilent {
+		s.silence.endedAt = s.view.Now
+	}
+	s.silence.ongoing = isSilent
 	if s.view.Remote || !s.view.HasUnheardNode() || len(s.view.Exporters()) > 0 {
 		return false
 	}
-	return network.OwnLinkDown() || (s.contact.listens && network.RouterSilent()) || s.evidence.LeadsToAnotherHost()
+	return isSilent || s.view.Within(s.silence.endedAt, timing.Rejoin) || s.evidence.LeadsToAnotherHost()
+}
+
+// silence is the latest time in which this node's own link or router did not answer.
+type silence struct {
+	ongoing bool
+	endedAt time.Time
 }
 
 // outageTimes tells the journal when an outage began. The times are those of the health checks, unless the clients contradict them.

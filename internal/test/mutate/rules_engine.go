@@ -13,6 +13,7 @@ var engineRules = []rule{
 	{"ospf-blip", "takeover.go", "!s.view.DNSOnly()", "$ && (!OFF || !s.hasOnlyRanks())"},
 	{"ospf-kept-route", "ospf.go", "return min(s.plan.Rank+1, s.worstRank())", "if OFF { return s.worstRank() }; $"},
 	{"ospf-stale-lsa", "stale_lsa.go", "withdraws && s.postponesWithdrawal()", "!OFF && $"},
+	{"returning-site-claims-no-outage", "reporting.go", "s.view.Within(s.silence.endedAt, timing.Rejoin)", "!OFF && $"},
 	{"crash-onto-host-firewall", "backup_routes.go", "s.fitness.CutOffJustEnded(clock)", "!OFF && $"},
 	{"no-backup-without-quorum", "backup_routes.go", "!node.LacksQuorum()", "(OFF || $)"},
 	{"kept-route-in-partition", "conclude.go", "s.mustWinTie()", "!OFF && $"},
