@@ -10,12 +10,46 @@ import (
 	"rhid/internal/config/model"
 )
 
-// This file weighs a router's doubt about this node's route against the path probes. A doubt is an inference from the
+// This file weighs the read-back of this node's route against the path probes. A doubt is an inference from the
 // routes that the router reflects, or reports by BMP.
 //
 // Capability: BGP hints.
 
 func isDoubted(p announce.Place) bool { return p.Doubt != announce.NoDoubt }
+
+func isUnacknowledged(p announce.Place) bool { return p.State == announce.Sent }
+
+// correctReadBack applies the evidence from the network to a VIP's status, and reports a correction and its end.
+func (s *Service) correctReadBack(vip netip.Prefix) {
+	current := s.table.vips[vip]
+	_, wasOverruled := s.table.overruled[vip]
+	awaitsAcknowledgement := slices.ContainsFunc(current.Routes[model.ViaKernel].Places, isUnacknowledged)
+	if !wasOverruled && !s.Doubted && !awaitsAcknowledgement {
+		return
+	}
+	delete(s.table.overruled, vip)
+	current.Routes = maps.Clone(current.Routes)
+	for backend, route := range current.Routes {
+		route.Places = slices.Clone(route.Places)
+		var changed bool
+		if backend == model.ViaKernel {
+			changed = s.confirmByProbes(vip, route.Places)
+		} else {
+			changed = s.overruleDoubts(vip, route.Places, wasOverruled)
+		}
+		if !changed {
+			continue
+		}
+		if route.Settled() {
+			route.Differs = time.Time{}
+		}
+		current.Routes[backend] = route
+		s.table.overruled[vip] = current
+	}
+	if _, isOverruled := s.table.overruled[vip]; isOverruled || wasOverruled {
+		s.table.report(vip, current)
+	}
+}
 
 // overruleDoubts decides whether a BGP route counts as exported although a router seems not to use it.
 //
@@ -25,23 +59,14 @@ func isDoubted(p announce.Place) bool { return p.Doubt != announce.NoDoubt }
 // Without this rule, no switch against the routers' local preference could succeed.
 //
 // Script: site-preference.
-func (s *Service) overruleDoubts(vip netip.Prefix) {
-	_, wasOverruled := s.table.overruled[vip]
-	if !wasOverruled && !s.Doubted {
-		return
-	}
-	delete(s.table.overruled, vip)
-	current := s.table.vips[vip]
-	route := current.Routes[model.ViaBGP]
-	changed := false
+func (s *Service) overruleDoubts(vip netip.Prefix, places []announce.Place, wasOverruled bool) (changed bool) {
 	// The read-back lags behind the received routes, so it may still name a route that has just been withdrawn.
 	outdated := wasOverruled && !slices.Contains(s.network.RoutedToPeer, vip)
 	excused := outdated || (s.Refusal.Reason == "" && s.network.SitePreference)
 	// If another router has the route, a probe may have come that way, and a refusal stands.
-	probed := slices.Contains(s.network.Reached, vip) && countPlaces(route.Places).present == 0
-	route.Places = slices.Clone(route.Places)
-	for i := range route.Places {
-		switch place := &route.Places[i]; {
+	probed := slices.Contains(s.network.Reached, vip) && countPlaces(places).present == 0
+	for i := range places {
+		switch place := &places[i]; {
 		case isDoubted(*place) && probed:
 			place.State = announce.Present
 			place.Why = ""
@@ -52,15 +77,18 @@ func (s *Service) overruleDoubts(vip netip.Prefix) {
 			changed = true
 		}
 	}
-	if changed {
-		if route.Settled() {
-			route.Differs = time.Time{}
+	return changed
+}
+
+// confirmByProbes counts an OSPF route as exported once a path probe has arrived by it. Routers use an LSA at once, but
+// may acknowledge it seconds later, and that time would otherwise be reported as an outage.
+func (s *Service) confirmByProbes(vip netip.Prefix, places []announce.Place) (changed bool) {
+	for i := range places {
+		if place := &places[i]; isUnacknowledged(*place) && slices.Contains(s.network.Reached, vip) {
+			place.State = announce.Present
+			place.Why = ""
+			changed = true
 		}
-		current.Routes = maps.Clone(current.Routes)
-		current.Routes[model.ViaBGP] = route
-		s.table.overruled[vip] = current
 	}
-	if changed || wasOverruled {
-		s.table.report(vip, current)
-	}
+	return changed
 }

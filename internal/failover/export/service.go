@@ -60,7 +60,7 @@ func (s *Service) Update(announcing bool, ownRoute func(doubted bool) evidence.O
 	})
 	s.network = ownRoute(s.Doubted)
 	for _, vip := range s.view.VIPs() {
-		s.overruleDoubts(vip)
+		s.correctReadBack(vip)
 	}
 	if current := s.table.summarise(s.view); !s.awaitsUpdate(&current) {
 		s.Summary = current

@@ -109,6 +109,26 @@ func TestEvidenceOverrulesDoubts(t *testing.T) {
 	}
 }
 
+func TestProbeConfirmsAnOSPFRouteBeforeItsAcknowledgement(t *testing.T) {
+	probed := evidence.OwnRoute{Reached: []netip.Prefix{firstVIP()}}
+	for name, tt := range map[string]struct {
+		own        evidence.OwnRoute
+		read, want announce.PlaceState
+	}{
+		"no probe":            {evidence.OwnRoute{}, announce.Sent, announce.Sent},
+		"a probe":             {probed, announce.Sent, announce.Present},
+		"not in the database": {probed, announce.Pending, announce.Pending},
+	} {
+		f := newFixture()
+		f.own = tt.own
+		readBack := bgpRoute(at(tt.read))
+		readBack.Routes = map[string]announce.RouteStatus{model.ViaKernel: readBack.Routes[model.ViaBGP]}
+		f.vips.Apply(firstVIP(), readBack)
+		f.update()
+		expect(t, name, f.vips.TakeChanges()[firstVIP()].Routes[model.ViaKernel].Places[0].State, tt.want)
+	}
+}
+
 func TestCorrectionIsReportedAndSoIsItsEnd(t *testing.T) {
 	f := newFixture()
 	readBack := bgpRoute(missing())

@@ -48,7 +48,7 @@ type DaemonFault struct {
 // Table is what all services of a node share: the read-back status of the VIPs, and the state of the backends.
 type Table struct {
 	vips      map[netip.Prefix]announce.VIPStatus // as the announcer read them back
-	overruled map[netip.Prefix]announce.VIPStatus // the statuses that overruleDoubts has corrected
+	overruled map[netip.Prefix]announce.VIPStatus // the statuses that correctReadBack has corrected
 	changed   map[netip.Prefix]announce.VIPStatus // the statuses that have changed since TakeChanges
 
 	daemonFaults   []DaemonFault
