@@ -255,19 +255,19 @@ func newConfigRouterCmd() *cobra.Command {
 configuration. Over BGP that is the router's: the sessions with the hosts, the
 VIPs in and out and nothing else. With --via kernel it is that of FRR or BIRD
 on the host, which redistributes its kernel routes into OSPF, and that of the router on
-the link. Review the text, and merge it into the existing configuration.
+the link. Review the output, and merge it into the existing configuration.
 
-The text replaces the filters of any earlier one, and VIPs that stay are never
-refused. For a router that is in service, give --current too. Load a text that
-adds something before the rollout, and one that takes something away after it;
-rhid rollout --dry-run lists which is which. Last, --removals prints the commands
-that delete what is left over, such as the sessions of removed nodes.
+The new configuration replaces the filters of any earlier one, and VIPs that stay
+are never refused. For a router that is in service, give --current too. Load a
+configuration that adds something before the rollout, and one that takes something
+away after it; rhid rollout --dry-run lists which is which. Last, --removals prints
+the commands that delete what is left over, such as the sessions of removed nodes.
 
-With --current, the text is for the one device that the file is from. Clusters
+With --current, the output is for the one device that the file is from. Clusters
 may share a router: over BGP each replaces and removes only what has its own ID.
 
-The FRR and BIRD texts are tested on the real programs. The others (IOS XE,
-NX-OS, EOS, Junos, Huawei and H3C) have never been loaded on a device.`,
+The configurations for FRR and BIRD are tested on the real programs. The others
+(IOS XE, NX-OS, EOS, Junos, Huawei and H3C) have never been loaded on a device.`,
 		Example: "  rhid config router --for frr\n  rhid config router --for bird --via kernel --side host --interface ens3\n" +
 			"  rhid config router --for frr --current running.conf --removals",
 		Args: cobra.MaximumNArgs(1),
@@ -295,7 +295,7 @@ NX-OS, EOS, Junos, Huawei and H3C) have never been loaded on a device.`,
 	}
 	addRouterFlags(cmd, &o)
 	cmd.Flags().StringVar(&currentFile, "current", "",
-		fmt.Sprintf("a file of up to %d MiB with the router's running configuration, or with the text that it loaded last", maxRouterConfigMiB))
+		fmt.Sprintf("a file of up to %d MiB with the router's running configuration, or with the one that it loaded last", maxRouterConfigMiB))
 	cmd.Flags().BoolVar(&secrets, "secrets", false, "print the passwords of BGP and OSPF, and BFD keys for BIRD, from their files")
 	return cmd
 }
@@ -308,8 +308,8 @@ func addRouterFlags(cmd *cobra.Command, o *routerconf.Options) {
 	f.StringVar(&o.Side, "side", routerconf.SideBoth, "host, router or both")
 	f.StringVar(&o.Node, "node", "", "only what concerns this node")
 	f.StringSliceVar(&o.Routers, "router", nil,
-		"treat these BGP neighbours (names or addresses) as one router, and print only its text; "+
-			"by default each neighbour name gets its own text")
+		"treat these BGP neighbours (names or addresses) as one router, and print only its configuration; "+
+			"by default each neighbour name gets its own")
 	f.StringVar(&o.HostInterface, "interface", "eth0", "with --via kernel: the host's link to the router")
 	f.StringVar(&o.RouterInterface, "router-interface", "eth0", "the router's link to the hosts: for ICMP redirects, OSPF and link-local BGP")
 	f.StringVar(&o.Area, "area", "0", "with --via kernel: the OSPF area of that link")

@@ -63,7 +63,7 @@ without ports, or whose checks cannot change the active node. The exit status is
 	f.Lookup("router").Usage = "`ADDRESS` of a BGP router of all nodes; may be repeated"
 	f.Lookup("port").Usage = "TCP `port` that clients use, where the files name none"
 	f.StringSliceVar(&options.ConfigIDs, "config-id", nil, "the `name` that keepalived gets with -i, in the order of the files")
-	f.StringVar(&dir, "dir", "", "write rhid.yaml, new keys and the routers' texts into this `directory`, as rhid init does")
+	f.StringVar(&dir, "dir", "", "write rhid.yaml, new keys and the routers' configurations into this `directory`, as rhid init does")
 	return cmd
 }
 

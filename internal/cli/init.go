@@ -25,8 +25,8 @@ a file.
 
 With --ospf frr or --ospf bird, the VIPs go into OSPF through that daemon on each
 host. rhid then needs the interfaces instead of routers and AS numbers. It writes
-an OSPF key, a text for each host and for each site's routers, and a script that
-prepares a host.
+an OSPF key, a configuration for each host and for each site's routers, and a
+script that prepares a host.
 
 With --haproxy and the servers behind it, rhid also writes haproxy.cfg, and the
 health check asks HAProxy on its socket. A server without a port gets each
@@ -58,7 +58,7 @@ func newInitCmd() *cobra.Command {
 	questions := setup.LayoutQuestions()
 	cmd := &cobra.Command{
 		Use:   "init",
-		Short: "Write a first configuration, its keys and the routers' texts",
+		Short: "Write a first configuration, its keys and the routers' configurations",
 		Long:  initHelp,
 		Example: "  rhid init --node lb-1=10.1.0.11 --node lb-2=10.1.0.12 --router 10.1.0.1 \\\n" +
 			"    --router-asn 65000 --asn 65010 --vip 10.255.0.10 --port 8080\n" +

@@ -18,7 +18,7 @@ func reviewPlan(cmd *cobra.Command, plan *rollout.Plan, flags *rolloutFlags, dry
 	if plan.Old != nil {
 		printRouterChanges(p, plan.Old, plan.New, flags.vendor)
 	} else if len(plan.Outlook.Changes) > 0 {
-		p.say("No node still has the running file, so rhid cannot tell whether the routers' text changes; see rhid config router.")
+		p.say("No node still has the running file, so rhid cannot tell whether the routers need a change; see rhid config router.")
 		fmt.Fprintln(p)
 	}
 	moves := slices.ContainsFunc(plan.Outlook.Services, func(e services.Effect) bool { return e.Moves })

@@ -74,7 +74,8 @@ func routerNotice(t *testing.T, running, next, vendor string) (lines []string) {
 }
 
 func TestRouterNoticeGivesTheOrder(t *testing.T) {
-	const first, together, last, both, anyTime = "The routers need", "These must match", "Only after the", "The new text", "The routers' text"
+	const first, together, last = "The routers need", "These must match", "Only after the"
+	const both, anyTime = "The new configuration", "The routers' configuration"
 	const pos, nodeB = "  - {name: pos, vips: [10.254.0.20/32], check: up}\n", "  - {name: b, site: s, address: 10.1.0.12}\n"
 	for name, c := range map[string]struct{ edits, want, undone []string }{
 		"a VIP within the range": {edits: []string{"10.255.0.10/32", "10.255.0.10/32, 10.255.0.11/32"}},
@@ -139,7 +140,7 @@ func TestRouterNoticeCoversKernelRoutes(t *testing.T) {
 	running := strings.ReplaceAll(routedFile, "check: up}", "check: up, via: [kernel], order: [a]}")
 	want := []string{
 		"The routers need", "the routing daemon of a: permit 10.254.0.30/32",
-		"Only after the", "the routing daemon of a: stop permitting 10.254.0.20/32", "The new text",
+		"Only after the", "the routing daemon of a: stop permitting 10.254.0.20/32", "The new configuration",
 	}
 	for _, vendor := range []string{routerconf.FRR, routerconf.BIRD, routerconf.Cisco} {
 		if diff := cmp.Diff(want, routerNotice(t, running, strings.ReplaceAll(running, "0.20/32", "0.30/32"), vendor)); diff != "" {

@@ -26,7 +26,7 @@ func printRouterChanges(p page, running, next *config.Config, vendor string) {
 		printRouterOrder(p, routerconf.Compare(running, next, o))
 		if after != "" {
 			_, difference, _ := strings.Cut(udiff.Unified("before", "after", before, after), "+++ after\n")
-			p.say("rhid config router --for %s --via %s prints the whole text. It differs so:", o.For, via)
+			p.say("rhid config router --for %s --via %s prints the whole configuration. These lines change:", o.For, via)
 			fmt.Fprint(p, difference)
 			p.say("Add --current FILE, with what the router has now. After the rollout, --removals prints what is left to delete.")
 		}
@@ -72,8 +72,9 @@ func printRouterOrder(p page, c routerconf.Changes) {
 	list("Only after the rollout, because the nodes use these until then:", c.After)
 	switch {
 	case len(c.Before) > 0 && len(c.After) > 0:
-		p.say("The new text may include removals, so load only its additions first, or roll out additions and removals separately.")
+		p.say("The new configuration may include removals, so load only its additions first, " +
+			"or roll out additions and removals separately.")
 	case len(c.Before)+len(c.Together)+len(c.After) == 0:
-		p.say("The routers' text changes, but this rollout does not depend on that: load it before or after.")
+		p.say("The routers' configuration changes, but this rollout does not depend on that: load it before or after.")
 	}
 }

@@ -47,6 +47,6 @@ func (v *validator) sameHostRouter(n *Node, r placedRouter) {
 		"a loopback address is not a valid next hop; set next_hop to the host's address")
 	warn(n.IBGP(r.Router) && n.RouterID == n.Address, "asn",
 		"iBGP fails if it also has the router ID %s; set local_asn to another AS, or give the node another router_id", n.RouterID)
-	warn(r.Passive, "passive", "the text of `rhid config router` has it wait for rhid to connect; remove passive")
+	warn(r.Passive, "passive", "the configuration from `rhid config router` has it wait for rhid to connect; remove passive")
 	warn(r.BFD != nil, "bfd", "both would need the same BFD ports; remove bfd")
 }

@@ -46,6 +46,6 @@ func checkFRRRankChanges(h host) error {
 // frrImportTable makes zebra copy the VIPs into the main table, because ospfd sees no other table.
 func frrImportTable(t *text, h host) {
 	t.comment("zebra copies the VIPs of table %d into the main table.", h.table)
-	t.comment("Print this text again before changing nodes, services, tiers or FRR's version: not all combinations work.")
+	t.comment("Print this configuration again before changing nodes, services, tiers or FRR's version: not all combinations work.")
 	t.line("ip import-table %d route-map RHID-IMPORT\n!", h.table)
 }

@@ -240,7 +240,7 @@ func frrRouterID(t *text, h host, f family) {
 			t.comment(" Already set: %s", command)
 			return
 		}
-		t.comment(" The next line restarts OSPFv3. If FRR has it already, leave it out, or print this text with --current FILE.")
+		t.comment(" The next line restarts OSPFv3. If FRR has it already, leave it out, or print this configuration with --current FILE.")
 	}
 	t.line(" %s", command)
 }
@@ -312,7 +312,7 @@ func frrInterface(t *text, h host, name, side string) {
 	for _, f := range h.families {
 		word := f.ip + " " + f.ospf
 		if f.name == "ipv6" && h.options.FRRVersion == "" {
-			t.comment(" For FRR before 8.3, print this text with --frr-version.")
+			t.comment(" For FRR before 8.3, print this configuration with --frr-version.")
 		}
 		t.line(" %s network %s", word, h.link.network)
 		t.line(" %s hello-interval %d\n %[1]s dead-interval %[3]d", word, seconds(h.link.Hello()), seconds(h.link.Dead()))

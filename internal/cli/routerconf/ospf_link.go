@@ -148,12 +148,12 @@ func warnOfLostAdjacency(t *text, h host, device string) {
 		return
 	}
 	if t.options.Current == "" {
-		t.comment("WARNING: loading this over a text of rhid 0.6.0 or earlier ends the OSPF adjacency, because")
+		t.comment("WARNING: loading this over a configuration of rhid 0.6.0 or earlier ends the OSPF adjacency, because")
 	} else {
 		t.comment("WARNING: loading this ends the OSPF adjacency on %s, because", device)
 	}
 	t.comment("%s.", strings.Join(distinct(changes), ", and "))
-	t.comment("It returns when both ends have their new texts. Drain the nodes on this link first.")
+	t.comment("It returns when both ends have their new configurations. Drain the nodes on this link first.")
 }
 
 // linkSettings are the settings that an interface has now.

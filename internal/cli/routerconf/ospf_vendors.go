@@ -35,14 +35,14 @@ func writeVendorOSPF(cfg *config.Config, o Options) (string, error) {
 		return "", fmt.Errorf("--side host: %s does not run on a host; use --for frr or --for bird", t.system)
 	}
 	if o.Network == PointToPoint {
-		return "", fmt.Errorf("--network %s: the text for %s is for a broadcast link; leave the flag out", o.Network, t.system)
+		return "", fmt.Errorf("--network %s: the configuration for %s is for a broadcast link; leave the flag out", o.Network, t.system)
 	}
 	families := familiesViaKernel(cfg, o.Node)
 	if len(families) == 0 {
 		return "", errors.New("no service of such a node is announced via kernel")
 	}
 	if o.Removals {
-		t.comment("%s needs no removals for OSPF: its text names no node and no VIP.", t.system)
+		t.comment("%s needs no removals for OSPF: its configuration names no node and no VIP.", t.system)
 		t.comment("If you have removed BFD, the key or an address family, delete their commands by hand.")
 		return t.String(), nil
 	}

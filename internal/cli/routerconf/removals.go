@@ -66,7 +66,7 @@ func writeRemovals(cfg *config.Config, t *text) (string, error) {
 		if _, err := writeInstead(cfg, t); err != nil {
 			return "", err
 		}
-		t.comment("BIRD needs no removals: the new text replaces this cluster's earlier one in bird.conf.")
+		t.comment("BIRD needs no removals: the new configuration replaces this cluster's earlier one in bird.conf.")
 		return t.String(), nil
 	}
 	r := &removals{text: t, removedPeers: map[string]bool{}}
@@ -86,7 +86,7 @@ func writeRemovals(cfg *config.Config, t *text) (string, error) {
 		t.comment("Nothing is left to remove that is known to be this cluster's and unused.")
 		t.WriteString(body)
 	default:
-		t.comment("Removals (%s). Load them last: after the new text, and after the rollout.", t.system)
+		t.comment("Removals (%s). Load them last: after the new configuration, and after the rollout.", t.system)
 		t.testStatus()
 		t.WriteString(body)
 		t.howToSave()
@@ -110,7 +110,7 @@ func (r *removals) removeBGP(cfg *config.Config) error {
 	r.router = &routers[0]
 	if !r.current.hasSessionOf(*r.router) {
 		return errors.New("--current: the file has no session with a node of this cluster; " +
-			"load the new text first, and then give this router's running configuration")
+			"load the new configuration first, and then give this router's running configuration")
 	}
 	r.router.sessions = r.router.allSessions // the other nodes' sessions stay
 	full := newText(r.options)
@@ -296,10 +296,11 @@ func (r *removals) otherUser(kind leftover, object string) (user string, found b
 // howToRemove ends a BGP text with comments on how to remove what the text itself leaves behind.
 func (t *text) howToRemove() {
 	if t.options.For == BIRD {
-		t.comment("Replace this cluster's earlier text with this one. Print it with --current bird.conf, so that no session restarts.")
+		t.comment("Replace this cluster's earlier configuration with this one.")
+		t.comment("Print it with --current bird.conf, so that no session restarts.")
 		return
 	}
-	t.comment("This text removes no session of a node that has left. After the rollout, save the running configuration")
+	t.comment("This configuration removes no session of a node that has left. After the rollout, save the running configuration")
 	t.comment("in a file, and add --current FILE --removals: that prints the commands for everything that is left over.")
 }
 

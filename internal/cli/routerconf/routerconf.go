@@ -155,7 +155,7 @@ func write(cfg *config.Config, t *text) (string, error) {
 	case o.Via == config.ViaKernel && IsHardware(o.For):
 		return writeVendorOSPF(cfg, o)
 	case o.Removals && o.Current == "":
-		return "", errors.New("--removals needs --current FILE, with the router's running configuration or the text that it loaded last")
+		return "", errors.New("--removals needs --current FILE, with the router's running configuration or the one that it loaded last")
 	case o.Removals && o.Via == config.ViaKernel && o.Node == "" && len(cfg.Nodes) > 1:
 		return "", errors.New("--removals with --via kernel is for one host: name it with --node")
 	case o.Removals:
@@ -178,7 +178,7 @@ func writeBGP(cfg *config.Config, t *text) (string, error) {
 		return "", err
 	}
 	if len(routers) > 1 {
-		t.comment("WARNING: these are the texts of several routers. Load only its own into each: --router NAME prints one.")
+		t.comment("WARNING: these are the configurations of several routers. Load only its own into each: --router NAME prints one.")
 	}
 	for _, r := range routers {
 		t.writeRouter(cfg, r)

@@ -58,7 +58,7 @@ var dialects = map[string]dialect{
 	},
 	BIRD: {
 		system: "BIRD", commentMark: "#", tested: true, writeBGP: birdBGP, writeBMP: describeBMP, stopRedirects: linuxRedirects,
-		save:      "To save the configuration, keep this text in bird.conf. To load it: birdc configure",
+		save:      "To save the configuration, keep it in bird.conf. To load it: birdc configure",
 		howToShow: "give a copy of BIRD's own file", bgpSection: birdBGPSection,
 	},
 	Cisco: {
