@@ -112,7 +112,7 @@ func (w *waiter) finishDrain(cmd *cobra.Command, limit time.Duration) error {
 		return fmt.Errorf("%s: the routes have moved, but established connections are not kept: %s", w.subject, firstAndCount(faults))
 	}
 	if limit > 0 {
-		reporter := progress{out: cmd.ErrOrStderr()}
+		reporter := progress{out: cmd.ErrOrStderr(), began: time.Now()}
 		err := pollUntil(cmd, limit, w.subject+": not safe to stop", func() ([]string, error) {
 			pending, err := w.poll(cmd.Context())
 			pending = append(pending, remainingConnections(&w.status, w.subject, true)...)

@@ -78,7 +78,7 @@ func runDrill(cmd *cobra.Command, request control.DrillRequest) (control.DrillRe
 		return control.DrillReport{}, err
 	}
 	cmd.PrintErrf("drill %s started; Ctrl-C or rhid drill stop ends it\n", ref.ID)
-	waiting := progress{out: cmd.ErrOrStderr()}
+	waiting := progress{out: cmd.ErrOrStderr(), began: time.Now()}
 	for {
 		select {
 		case <-time.After(pollInterval):

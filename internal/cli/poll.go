@@ -12,8 +12,9 @@ import (
 
 const (
 	pollInterval     = 200 * time.Millisecond
-	progressInterval = time.Second // minimum time between two progress reports
-	maxProgressLines = 8           // more conditions than this are summarised in one line
+	progressInterval = time.Second     // minimum time between two progress reports
+	quietTime        = 5 * time.Second // an ordinary move takes less, and needs no progress report
+	maxProgressLines = 8               // more conditions than this are summarised in one line
 	maxTimeoutLines  = 20
 )
 
@@ -43,12 +44,13 @@ func pollUntil(cmd *cobra.Command, limit time.Duration, failure string, poll fun
 // progress prints what a command is waiting for, as that changes.
 type progress struct {
 	out     io.Writer
+	began   time.Time // Nothing is printed for quietTime after this. The zero time prints at once.
 	shown   []string
 	shownAt time.Time
 }
 
 func (p *progress) report(pending []string, now time.Time) {
-	if now.Sub(p.shownAt) < progressInterval {
+	if now.Sub(p.began) < quietTime || now.Sub(p.shownAt) < progressInterval {
 		return
 	}
 	if len(pending) > maxProgressLines {

@@ -45,8 +45,8 @@ func (w *waiter) wait(cmd *cobra.Command, limit time.Duration, failure string) (
 		}
 		return verification{shadow: true}, nil
 	}
-	reporter := progress{out: cmd.ErrOrStderr()}
 	began := time.Now()
+	reporter := progress{out: cmd.ErrOrStderr(), began: began}
 	lastPending := began
 	err := pollUntil(cmd, limit, failure, func() ([]string, error) {
 		pending, err := w.poll(cmd.Context())
@@ -160,7 +160,7 @@ func plainEvidence(r services.Reason) string { return cmp.Or(r.Evidence, string(
 func unsettled(s *control.Service) []string {
 	var pending []string
 	for _, node := range slices.Sorted(maps.Keys(s.Election.Returning)) {
-		pending = append(pending, fmt.Sprintf("%s: %s is waiting to fail back: %s", s.Name, node, s.Election.Returning[node]))
+		pending = append(pending, fmt.Sprintf("%s: %s has not been healthy for long enough to fail back; see rhid explain %[1]s", s.Name, node))
 	}
 	for _, node := range s.Election.Elected {
 		if !slices.ContainsFunc(s.Holders, func(h control.Holder) bool { return h.Node == node && h.Reached() }) {
@@ -174,7 +174,7 @@ func unsettled(s *control.Service) []string {
 	}
 	for _, h := range s.Handovers {
 		if !announces(s, h.Node) { // a guarded withdrawal, which may be undone
-			pending = append(pending, fmt.Sprintf("%s: %s has withdrawn it: %s", s.Name, h.Node, h.Detail))
+			pending = append(pending, fmt.Sprintf("%s: %s has withdrawn it: %s", s.Name, h.Node, h.Obstacle()))
 		}
 	}
 	return pending
@@ -228,7 +228,7 @@ func announces(s *control.Service, node string) bool {
 func handoverSuffix(handovers []control.Handover, node string) string {
 	for _, h := range handovers {
 		if h.Node == node {
-			return fmt.Sprintf(" (%s): %s", h.State, h.Detail)
+			return ": " + h.Obstacle()
 		}
 	}
 	return ""

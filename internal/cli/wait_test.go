@@ -66,7 +66,8 @@ func TestWaitResultWithAnOlderDaemon(t *testing.T) {
 		stderr string
 		result string // empty if the command fails
 	}{
-		{"guarded withdrawal", states{guarded, guarded, done}, time.Minute, "waiting: atm: a1 has withdrawn it: probing\n", verified},
+		{"guarded withdrawal", states{guarded, guarded, done}, time.Minute, "", verified},
+		{"still guarded", states{guarded}, 0, "atm: a1 has withdrawn it: rhid is checking that traffic reaches the next node\n", ""},
 		{"probes catch up", states{stale, done}, time.Minute, "", verified},
 		{
 			"no time to catch up", states{stale}, 0, "",
@@ -76,7 +77,7 @@ func TestWaitResultWithAnOlderDaemon(t *testing.T) {
 			"firewall", states{activeOn("b1", control.PathUnverified)}, 0, "",
 			"verified: 1 service, by path probes; but not from every site: " + probes + "no probe confirms it",
 		},
-		{"blocked", states{blocked}, 0, "not done after 0s:\n  atm: a1 still announces it (blocked): no path\n", ""},
+		{"blocked", states{blocked}, 0, "not done after 0s:\n  atm: a1 still announces it: the handover is blocked: no path\n", ""},
 		{"moved and unreachable", states{activeOn("b1", control.PathUnreachable)}, 0, probes + "the path probes reach no node\n", ""},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -105,8 +106,10 @@ func TestProgressIsBoundedAndShowsChanges(t *testing.T) {
 		pending = append(pending, fmt.Sprint("s", i))
 	}
 	var out bytes.Buffer
-	p := progress{out: &out}
 	now := time.Now()
+	p := progress{out: &out, began: now}
+	p.report([]string{"a short wait"}, now.Add(quietTime/2))
+	now = now.Add(quietTime)
 	p.report(pending, now)
 	p.report(pending[1:], now.Add(pollInterval))
 	for _, step := range [][]string{pending, pending[:2], pending[1:3]} {

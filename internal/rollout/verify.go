@@ -148,7 +148,7 @@ func (e *expectation) unmetService(s, before *control.Service, site string) (pen
 		pending = append(pending, fmt.Sprintf("%s is %s here: %s", s.Name, s.Fitness, s.Reason.Evidence))
 	}
 	if len(s.Handovers) > 0 && (before == nil || len(before.Handovers) == 0) {
-		pending = append(pending, fmt.Sprintf("%s: %s is handing it over: %s", s.Name, s.Handovers[0].Node, s.Handovers[0].Detail))
+		pending = append(pending, fmt.Sprintf("%s: %s is handing it over: %s", s.Name, s.Handovers[0].Node, s.Handovers[0].Obstacle()))
 	}
 	return pending
 }

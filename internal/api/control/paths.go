@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"rhid/cluster"
 	"rhid/services"
 )
 
@@ -84,6 +85,22 @@ type Handover struct {
 	State  string    `json:"state"` // a cluster.Handover
 	Since  time.Time `json:"since,omitzero"`
 	Detail string    `json:"detail"` // what it waits for, or why it stays
+}
+
+// Obstacle says in an operator's words why the handover has not finished.
+func (h *Handover) Obstacle() string {
+	switch cluster.Handover(h.State) {
+	case cluster.HandoverAwaitingSuccessor:
+		return "the next node has not taken over yet"
+	case cluster.HandoverAwaitingProof, cluster.HandoverGuarded:
+		return "rhid is checking that traffic reaches the next node"
+	case cluster.HandoverBlocked:
+		return "the handover is blocked: " + h.Detail
+	case cluster.HandoverBackup, cluster.HandoverColdStartBackup:
+		return "its route is needed as a backup: " + h.Detail
+	case cluster.HandoverNone:
+	}
+	return h.Detail
 }
 
 // Election summarises a decision, so that a client can follow all services with one request.
