@@ -115,9 +115,9 @@ func TestPrintStatus(t *testing.T) {
 	}
 	const want = `lb-1: 1 of 2 services is down; 1 alarm
 
-SERVICE  STATE  ACTIVE            THIS-NODE  NOTE
-pos      down   lb-2 (no router)  failed     no node announces it
-atm      up     lb-1              active
+SERVICE  STATE  ACTIVE            NOTE
+pos      down   lb-2 (no router)  no node announces it
+atm      up     lb-1
 
 ALARM wanted-not-actual 10.255.0.10/32 bgp [warning]: wanted announced, out of
   sync for 9s
@@ -151,6 +151,19 @@ func TestStillServesParts(t *testing.T) {
 	} {
 		if got := strings.Join(stillServes(s, what), ", "); got != want {
 			t.Errorf("%s: %q, want %q", what, got, want)
+		}
+	}
+}
+
+func TestStatusNotesOnlyAnUnusualRoleOfThisNode(t *testing.T) {
+	for role, note := range map[control.Role]string{
+		control.RoleStandby: "", control.RoleHeldDown: "this node is held down", control.RoleFailed: "it fails on this node",
+	} {
+		atm := activeOn("b1", control.PathReached)
+		atm.Roles = map[string]control.Role{"a1": role}
+		got := serviceRow(page{columns: columns}, &control.Status{Node: "a1"}, &atm)
+		if diff := cmp.Diff([]string{"atm", "up", "b1", note}, got); diff != "" {
+			t.Errorf("%s (-want +got):\n%s", role, diff)
 		}
 	}
 }

@@ -24,8 +24,10 @@ func newStatusCmd() *cobra.Command {
 		Long: `Shows the state of each service: up, degraded (served, but without a standby or not
 everywhere), down or unverified. The alarms follow, each with those that it explains
 and with advice. Healthy rows are summarised if they would fill the screen: name a
-section to see all of it. -o wide has more columns. The exit status is 1 when any node
-has an alarm.
+section to see all of it. The exit status is 1 when any node has an alarm.
+
+-o wide has more columns. THIS-NODE is the role of the node that you asked, and
+TAKEN-OVER counts the services that a node announces without being their main node.
 
 "paths" shows which node each site's path probes reach for each VIP, and the
 unfinished handovers. A service is "unverified" while neither a probe nor a client shows
@@ -216,10 +218,7 @@ func printServices(p page, s control.Status, list bool) {
 	unverified := 0
 	for i := range all {
 		svc := &all[i]
-		row := []string{svc.Name, cmp.Or(string(svc.State), "-"), holderNames(svc.Holders), roleHere(svc, s.Node), svc.Summary}
-		if p.wide() {
-			row[4] = prose.Join("; ", svc.Summary, string(svc.Reason.Code)+": "+svc.Reason.Evidence)
-		}
+		row := serviceRow(p, &s, svc)
 		if svc.State == control.StateUnverified {
 			unverified++
 		}
@@ -234,7 +233,10 @@ func printServices(p page, s control.Status, list bool) {
 	if !list && n > maxListedRows {
 		rows = nil
 	}
-	header := "SERVICE STATE ACTIVE THIS-NODE NOTE"
+	header := "SERVICE STATE ACTIVE NOTE"
+	if p.wide() {
+		header = "SERVICE STATE ACTIVE THIS-NODE NOTE"
+	}
 	announced := "are announced"
 	if s.Shadow != nil {
 		header = "SERVICE STATE WOULD-ANNOUNCE WOULD-HERE NOTE"
@@ -245,6 +247,32 @@ func printServices(p page, s control.Status, list bool) {
 		p.say("%d of %d services %s, with no fault on this node: rhid status services", n, len(s.Services), announced)
 	}
 	fmt.Fprintln(p)
+}
+
+// serviceRow returns a service's cells. This node's role has no column by default, because it would be read as the role
+// of the active node beside it.
+func serviceRow(p page, s *control.Status, svc *control.Service) []string {
+	row := []string{svc.Name, cmp.Or(string(svc.State), "-"), holderNames(svc.Holders)}
+	switch {
+	case p.wide():
+		return append(row, roleHere(svc, s.Node), prose.Join("; ", svc.Summary, string(svc.Reason.Code)+": "+svc.Reason.Evidence))
+	case s.Shadow != nil:
+		return append(row, roleHere(svc, s.Node), svc.Summary)
+	default:
+		return append(row, cmp.Or(svc.Summary, describeUnusualRole(svc.Roles[s.Node])))
+	}
+}
+
+// describeUnusualRole returns a note on this node's role, or "" if it is active or a standby.
+func describeUnusualRole(role control.Role) string {
+	switch role {
+	case control.RoleFailed:
+		return "it fails on this node"
+	case control.RoleDrained, control.RoleHeldDown, control.RoleHandingOver:
+		return "this node is " + string(role)
+	case control.RoleActive, control.RoleStandby:
+	}
+	return ""
 }
 
 // roleHere returns this node's role in a service, or its verdict if the daemon is too old to report roles.

@@ -15,7 +15,7 @@ func clusterOf(s *control.Status) *control.Cluster { return cmp.Or(s.Cluster, &c
 
 // printCluster prints the members, and their connectivity if some live nodes cannot see each other.
 func printCluster(p page, s control.Status, now time.Time) {
-	header := "NODE SITE STATE SINCE TAKEN-OVER ANNOUNCES"
+	header := "NODE SITE STATE SINCE ANNOUNCES"
 	if p.wide() {
 		header = "NODE SITE STATE SINCE TAKEN-OVER ADDRESS VERSION CONFIG ANNOUNCES"
 	}
@@ -27,9 +27,9 @@ func printCluster(p page, s control.Status, now time.Time) {
 		if n.Name == s.Node {
 			n.Since = s.Started
 		}
-		row := []string{n.Name, cmp.Or(n.Site, "-"), n.Liveness, age(n.Since, now), load}
+		row := []string{n.Name, cmp.Or(n.Site, "-"), n.Liveness, age(n.Since, now)}
 		if p.wide() {
-			row = append(row, n.Address, cmp.Or(n.Version, "-"), cmp.Or(shortDigest(n.Digest), "-"))
+			row = append(row, load, n.Address, cmp.Or(n.Version, "-"), cmp.Or(shortDigest(n.Digest), "-"))
 		}
 		announces := listOrDash(n.Announcing)
 		if len(n.Announcing) > maxListedRows && !p.wide() {
