@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -30,7 +31,8 @@ really withdrawn, so clients see the same interruption as after a failed check.
 
 The drill ends by itself, even if this terminal or a node dies. Ctrl-C ends it
 early. The command exits 1 if the drill was aborted or missed its RTO, or if a
-service did not return.
+service did not return. With -o wide or --html, the report also has a timeline
+and each service's estimated worst case.
 
 "next" drills the nodes in rotation, one each time, until every standby has taken
 over. If it fails, it raises an alarm, and the following "next" repeats it.`,
@@ -177,7 +179,7 @@ func (o *drillOutput) write(cmd *cobra.Command, r *control.DrillReport) error {
 	if p := newPage(cmd); p.json {
 		err = printJSON(p, r)
 	} else {
-		err = drillreport.WriteText(p, r, p.fold)
+		err = writeDrillText(p, r)
 	}
 	if err = errors.Join(err, o.writeHTML(r)); err != nil {
 		return err
@@ -186,6 +188,21 @@ func (o *drillOutput) write(cmd *cobra.Command, r *control.DrillReport) error {
 		return &exitError{exitNo, nil}
 	}
 	return nil
+}
+
+// writeDrillText writes a report. Only the wide one has the timeline, which repeats the services' steps, and the
+// estimates of the worst case, which are no result of the drill.
+func writeDrillText(p page, r *control.DrillReport) error {
+	if p.wide() {
+		return drillreport.WriteText(p, r, p.fold)
+	}
+	brief := *r
+	brief.Timeline = nil
+	brief.Services = slices.Clone(r.Services)
+	for i := range brief.Services {
+		brief.Services[i].Expected = nil
+	}
+	return drillreport.WriteText(p, &brief, p.fold)
 }
 
 func (o *drillOutput) writeHTML(r *control.DrillReport) error {

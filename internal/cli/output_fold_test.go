@@ -79,3 +79,20 @@ func TestExplainRepeatsTheFailingChecksReason(t *testing.T) {
 		t.Errorf("the check's row has no reason:\n%s", &out)
 	}
 }
+
+func TestOnlyTheWideDrillReportHasTimelineAndEstimates(t *testing.T) {
+	r := &control.DrillReport{
+		Timeline: []control.DrillEvent{{Step: "injected"}},
+		Services: []control.DrillService{{Service: "atm", Expected: new(services.Recovery)}},
+	}
+	for _, width := range []int{columns, 0} {
+		var out strings.Builder
+		p := page{Writer: &out, columns: width}
+		if err := writeDrillText(p, r); err != nil {
+			t.Fatal(err)
+		}
+		if strings.Contains(out.String(), "Timeline") != p.wide() || strings.Contains(out.String(), "worst case") != p.wide() {
+			t.Errorf("with %d columns:\n%s", width, &out)
+		}
+	}
+}

@@ -10,6 +10,7 @@ import (
 
 	"rhid/internal/config"
 	"rhid/internal/dns/steering"
+	"rhid/internal/sys/prose"
 	"rhid/services"
 )
 
@@ -129,7 +130,7 @@ func planCases(fail []string, each string, nodes []services.Node) ([][]string, e
 
 func showPlans(cmd *cobra.Command, cases [][]string, foresee forecast) error {
 	var all []services.Outlook
-	bad := false
+	var harmful []string
 	for _, c := range cases {
 		o, err := foresee(c)
 		if err != nil {
@@ -139,14 +140,73 @@ func showPlans(cmd *cobra.Command, cases [][]string, foresee forecast) error {
 		losesName := slices.ContainsFunc(o.Names, func(e services.NameEffect) bool { return e.Lost })
 		losesService := slices.ContainsFunc(o.Services, func(e services.Effect) bool { return e.Lost || e.Blocked != nil })
 		if len(o.Full) > 0 || losesName || losesService {
-			bad = true
+			harmful = append(harmful, strings.Join(c, " and "))
 		}
 	}
-	return show(cmd, all, bad, func(p page) {
+	return show(cmd, all, len(harmful) > 0, func(p page) {
+		if len(all) > 1 && !p.wide() {
+			printEachOutlook(p, all, harmful)
+			return
+		}
 		for _, o := range all {
 			printOutlook(p, o)
 		}
 	})
+}
+
+// printEachOutlook prints the verdict on several failures, then what each would change, and last the expected outages of all.
+func printEachOutlook(p page, all []services.Outlook, harmful []string) {
+	if len(harmful) == 0 {
+		p.say("None of these %d failures would lose a service.", len(all))
+	} else {
+		p.say("%d of these %d failures would lose a service or a name, or exceed a node's capacity: %s",
+			len(harmful), len(all), strings.Join(harmful, ", "))
+	}
+	fmt.Fprintln(p)
+	var effects []services.Effect
+	for _, o := range all {
+		effects = append(effects, o.Services...)
+		printOutlook(p, keepChanges(o))
+	}
+	printRecovery(p, effects)
+}
+
+// keepChanges returns an outlook without the expected outages, and without the services and names that it does not affect.
+func keepChanges(o services.Outlook) services.Outlook {
+	o.Names = slices.DeleteFunc(slices.Clone(o.Names), func(e services.NameEffect) bool {
+		return !e.Moves && !e.Lost && len(e.Stranded) == 0
+	})
+	o.Services = slices.DeleteFunc(slices.Clone(o.Services), func(e services.Effect) bool { return describeEffect(&e) == "" })
+	for i := range o.Services {
+		o.Services[i].Recovery = nil
+	}
+	return o
+}
+
+// describeEffect says what would happen to a service, or returns "" if nothing would.
+func describeEffect(e *services.Effect) string {
+	switch {
+	case e.Removed:
+		return "is no longer configured"
+	case e.Lost && e.NoQuorum:
+		return "LOST: no majority is left, and partition: quorum forbids a takeover"
+	case e.NoQuorum:
+		return "no standby takes over: partition: quorum needs a majority"
+	case e.Lost:
+		return "LOST: no node is left to announce it"
+	case e.Blocked != nil:
+		return "BLOCKED: " + strings.Join(e.Blocked, "; ")
+	case e.Moves && slices.Equal(e.Before, e.After):
+		return "moves for its node's drain, and returns if its fail-back policy allows"
+	case e.Moves && e.OneSite:
+		return "moves, and only one site is left that can serve it"
+	case e.Moves:
+		return "moves"
+	case e.OneSite:
+		return "stays, and only one site is left that can serve it"
+	default:
+		return ""
+	}
 }
 
 func printOutlook(w page, o services.Outlook) {
@@ -158,33 +218,14 @@ func printOutlook(w page, o services.Outlook) {
 	}
 	var rows [][]string
 	for _, e := range o.Services {
-		note := "stays"
-		switch {
-		case e.Removed:
-			note = "is no longer configured"
-		case e.Lost && e.NoQuorum:
-			note = "LOST: no majority is left, and partition: quorum forbids a takeover"
-		case e.NoQuorum:
-			note = "no standby takes over: partition: quorum needs a majority"
-		case e.Lost:
-			note = "LOST: no node is left to announce it"
-		case e.Blocked != nil:
-			note = "BLOCKED: " + strings.Join(e.Blocked, "; ")
-		case e.Moves && slices.Equal(e.Before, e.After):
-			note = "moves for its node's drain, and returns if its fail-back policy allows"
-		case e.Moves && e.OneSite:
-			note = "moves, and only one site is left that can serve it"
-		case e.Moves:
-			note = "moves"
-		case e.OneSite:
-			note = "stays, and only one site is left that can serve it"
-		case len(o.Fail) == 0: // a reload leaves most services unchanged
-			continue
+		if note := describeEffect(&e); note != "" || len(o.Fail) > 0 { // a reload leaves most services unchanged
+			rows = append(rows, []string{e.Service, listOrDash(e.Before), listOrDash(e.After), cmp.Or(note, "stays")})
 		}
-		rows = append(rows, []string{e.Service, listOrDash(e.Before), listOrDash(e.After), note})
 	}
 	tableIfAny(w, "SERVICE NOW THEN EFFECT", rows)
-	if len(rows)+len(o.Changes)+len(o.Full) == 0 {
+	if len(rows) == 0 && len(o.Fail) > 0 {
+		fmt.Fprintln(w, "no service moves")
+	} else if len(rows)+len(o.Changes)+len(o.Full) == 0 {
 		fmt.Fprintln(w, "no service moves, and nothing changes on this host")
 	}
 	printRecovery(w, o.Services)
@@ -208,23 +249,41 @@ func printStrandedFamilies(w page, effects []services.NameEffect) {
 	}
 }
 
-// printRecovery shows each distinct estimate of the outage once, with the services that it applies to.
+// printRecovery shows each distinct estimate of the outage once, with the services that it applies to. Estimates that
+// differ only in the name of their health check count as one, unless the output is wide.
 func printRecovery(w page, effects []services.Effect) {
-	var estimates []services.Recovery
-	names := map[services.Recovery][]string{}
+	type estimate struct {
+		services.Recovery
+
+		names []string
+	}
+	var estimates []*estimate
+	byTimers := map[services.Recovery]*estimate{}
 	for _, e := range effects {
 		if e.Recovery == nil {
 			continue
 		}
-		if names[*e.Recovery] == nil {
-			estimates = append(estimates, *e.Recovery)
+		timers := *e.Recovery
+		if !w.wide() {
+			timers.FailedCheck.DetectedBy = "each service's health check"
 		}
-		names[*e.Recovery] = append(names[*e.Recovery], e.Service)
+		shared := byTimers[timers]
+		if shared == nil {
+			shared = &estimate{Recovery: *e.Recovery}
+			byTimers[timers] = shared
+			estimates = append(estimates, shared)
+		}
+		if shared.Recovery != *e.Recovery {
+			shared.Recovery = timers
+		}
+		if !slices.Contains(shared.names, e.Service) {
+			shared.names = append(shared.names, e.Service)
+		}
 	}
-	for _, estimate := range estimates {
-		w.say("expected outage of %s at a client:", firstAndCount(names[estimate]))
-		printOutage(w, "failed health check", estimate.FailedCheck)
-		printOutage(w, "silent host", estimate.SilentHost)
+	for _, shared := range estimates {
+		w.say("expected outage of %s at a client:", prose.List(shared.names, maxListedRows))
+		printOutage(w, "failed health check", shared.FailedCheck)
+		printOutage(w, "silent host", shared.SilentHost)
 	}
 }
 

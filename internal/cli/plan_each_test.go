@@ -28,3 +28,18 @@ func TestPlanForEachNodeCoversASingleNode(t *testing.T) {
 		t.Errorf("status %d and %q", status, out.String())
 	}
 }
+
+func TestPlanGivesEqualTimersOnce(t *testing.T) {
+	moves := func(name string, totalMS int64) services.Outlook {
+		recovery := &services.Recovery{FailedCheck: services.Outage{TotalMS: totalMS, DetectedBy: "check " + name}}
+		return services.Outlook{Fail: []string{"node:a"}, Services: []services.Effect{{Service: name, Moves: true, Recovery: recovery}}}
+	}
+	var out strings.Builder
+	all := []services.Outlook{moves("atm", 4300), moves("pos", 4300), moves("atm", 4300), moves("slow", 9000)}
+	printEachOutlook(page{Writer: &out, columns: columns}, all, nil)
+	for _, want := range []string{"of atm, pos at", "4.3 s", "each service's health check", "9.0 s, noticed by check slow"} {
+		if strings.Count(out.String(), want) != 1 {
+			t.Errorf("want %q once in:\n%s", want, &out)
+		}
+	}
+}
