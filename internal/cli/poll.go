@@ -12,9 +12,9 @@ import (
 
 const (
 	pollInterval     = 200 * time.Millisecond
-	progressInterval = time.Second     // minimum time between two progress reports
-	quietTime        = 5 * time.Second // an ordinary move takes less, and needs no progress report
-	maxProgressLines = 8               // more conditions than this are summarised in one line
+	progressInterval = time.Second      // minimum time between two progress reports
+	quietTime        = 10 * time.Second // an ordinary move takes less, and needs no progress report
+	maxProgressLines = 8                // more conditions than this are summarised in one line
 	maxTimeoutLines  = 20
 )
 

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"rhid/cluster"
 	"rhid/services"
 )
 
@@ -89,18 +88,18 @@ type Handover struct {
 
 // Obstacle says in an operator's words why the handover has not finished.
 func (h *Handover) Obstacle() string {
-	switch cluster.Handover(h.State) {
-	case cluster.HandoverAwaitingSuccessor:
+	switch h.State {
+	case "awaiting-successor":
 		return "the next node has not taken over yet"
-	case cluster.HandoverAwaitingProof, cluster.HandoverGuarded:
+	case "awaiting-proof", "guarded-withdrawal":
 		return "rhid is checking that traffic reaches the next node"
-	case cluster.HandoverBlocked:
+	case "blocked":
 		return "the handover is blocked: " + h.Detail
-	case cluster.HandoverBackup, cluster.HandoverColdStartBackup:
+	case "backup", "cold-start-backup":
 		return "its route is needed as a backup: " + h.Detail
-	case cluster.HandoverNone:
+	default:
+		return h.Detail
 	}
-	return h.Detail
 }
 
 // Election summarises a decision, so that a client can follow all services with one request.
