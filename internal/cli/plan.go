@@ -213,6 +213,9 @@ func printOutlook(w page, o services.Outlook) {
 	if len(o.Fail) > 0 {
 		fmt.Fprintf(w, "if %s failed:\n", strings.Join(o.Fail, " and "))
 	}
+	if !w.wide() {
+		o.Changes = joinEqualChanges(o.Changes)
+	}
 	for _, c := range o.Changes {
 		w.say("%s", c)
 	}

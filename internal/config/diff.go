@@ -14,7 +14,8 @@ import (
 )
 
 // Diff returns "key: old -> new" for each setting that differs once defaults and variables
-// are resolved. A changed secret is listed with both values masked.
+// are resolved. A changed secret is listed with both values masked. A key that only comes or goes with
+// its default, as when a health check gets another type, is left out.
 func Diff(old, next *Config) []string {
 	return diffSettings("", settingsOf(old), settingsOf(next))
 }
@@ -47,15 +48,18 @@ func diffSettings(path string, old, next setting) []string {
 	var lines, oldOrder, nextOrder []string
 	pathOf := func(key string) string { return strings.TrimPrefix(path+"."+key, ".") }
 	for _, key := range oldKeys {
-		lines = append(lines, diffSettings(pathOf(key), oldValues[key], nextValues[key])...)
-		if _, kept := nextValues[key]; kept {
+		_, kept := nextValues[key]
+		if kept {
 			oldOrder = append(oldOrder, key)
+		}
+		if kept || !old.hasDefault(oldValues[key]) {
+			lines = append(lines, diffSettings(pathOf(key), oldValues[key], nextValues[key])...)
 		}
 	}
 	for _, key := range nextKeys {
 		if _, kept := oldValues[key]; kept {
 			nextOrder = append(nextOrder, key)
-		} else {
+		} else if !next.hasDefault(nextValues[key]) {
 			lines = append(lines, diffSettings(pathOf(key), setting{}, nextValues[key])...)
 		}
 	}
@@ -63,6 +67,11 @@ func diffSettings(path string, old, next setting) []string {
 		lines = append(lines, fmt.Sprintf("%s: order %v -> %v", path, oldOrder, nextOrder))
 	}
 	return lines
+}
+
+// hasDefault reports whether a key of this section has its default.
+func (s setting) hasDefault(child setting) bool {
+	return s.brief != nil && s.brief.Kind == yaml.MappingNode && child.brief == nil
 }
 
 // text returns the value for printing. A whole section is shown without its defaults.
