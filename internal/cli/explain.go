@@ -17,8 +17,14 @@ import (
 func newExplainCmd() *cobra.Command {
 	var dnsClient string
 	cmd := withSocketFlag(withOutputFlag(&cobra.Command{
-		Use:               "explain SERVICE|name:NAME",
-		Short:             "Explain the state of a service and of each of its nodes, or how a DNS name is answered",
+		Use:   "explain SERVICE|name:NAME",
+		Short: "Explain the state of a service and of each of its nodes, or how a DNS name is answered",
+		Long: `Says which node serves a service, why, and what to do about its alarms. The other
+nodes follow, in the order in which they would take over. -o wide adds the health
+checks, the results of all probes, the recovery attempts and this node's routes.
+
+For name:NAME, it says which addresses the DNS name is answered with, and gives the
+state of each site. -o wide adds each address's ISP, link and weight.`,
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: completeArgument(explainSubjects),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -41,17 +47,12 @@ func newExplainCmd() *cobra.Command {
 	return cmd
 }
 
-// shownEvidence records the evidence that has been printed, so that a cause shared by an alarm, the pool and a
-// candidate appears once. The rows of health checks always repeat their reason, because they have no code to show instead.
+// shownEvidence records the evidence that has been printed, so that a cause shared by an alarm, a node and a health
+// check appears once.
 type shownEvidence []string
 
-// once returns the evidence, or "" if it has been printed.
-func (s *shownEvidence) once(evidence string) string {
-	if evidence == "" || slices.ContainsFunc(*s, func(have string) bool { return strings.Contains(have, evidence) }) {
-		return ""
-	}
-	*s = append(*s, evidence)
-	return evidence
+func (s shownEvidence) has(evidence string) bool {
+	return slices.ContainsFunc(s, func(have string) bool { return strings.Contains(have, evidence) })
 }
 
 func printExplanation(w page, e control.Explanation, now time.Time) {
@@ -60,23 +61,24 @@ func printExplanation(w page, e control.Explanation, now time.Time) {
 	}
 	for _, p := range e.Parts {
 		printExplanation(w, p, now)
+		fmt.Fprintln(w)
 	}
 	if len(e.Parts) > 0 {
 		return
 	}
+	printAnswer(w, &e, now)
+	if w.wide() {
+		printExplanationTables(w, &e, now)
+	} else {
+		printBriefing(w, &e, now)
+	}
+}
+
+// printExplanationTables prints all that this node knows about a service.
+func printExplanationTables(w page, e *control.Explanation, now time.Time) {
 	s := e.Service
-	var above shownEvidence
-	w.say("%s", describeState(&s))
-	printAlarms(w, e.Alarms, "this node", now)
-	for i := range e.Alarms {
-		above.once(e.Alarms[i].Detail)
-	}
-	if s.Shift != nil {
-		w.say("shift: %s", shiftText(s.Shift))
-	}
-	printPlacement(w, e.Decision.Placement)
-	if health := above.once(e.Pool); health != "" {
-		w.say("health here: %s", health)
+	if e.Pool != "" {
+		w.say("health here: %s", e.Pool)
 	}
 	fmt.Fprintln(w)
 	tableOf(w, "NODE ROLE ORDER RANK WHY", e.Decision.Candidates, func(c services.Candidate) []string {
@@ -84,10 +86,7 @@ func printExplanation(w page, e control.Explanation, now time.Time) {
 		if c.Chosen {
 			rank = fmt.Sprint(c.Rank)
 		}
-		why := cmp.Or(above.once(c.Reason.Evidence), plainReason(c.Reason))
-		if w.wide() {
-			why = string(c.Reason.Code) + prefixed(": ", c.Reason.Evidence)
-		}
+		why := string(c.Reason.Code) + prefixed(": ", c.Reason.Evidence)
 		role := cmp.Or(string(s.Roles[c.Node]), c.Fitness.Describe())
 		return []string{c.Node, role, fmt.Sprint(c.Place + 1), rank, why + prefixed("; eligible when ", c.Remedy)}
 	})
@@ -121,12 +120,4 @@ func describeState(s *control.Service) string {
 	default:
 		return text + "; " + holderNames(s.Holders) + " are active"
 	}
-}
-
-// plainReason returns a reason's code in words, for use when its evidence is missing or has already been printed.
-func plainReason(r services.Reason) string {
-	if r.Code == services.CodeBetterNode {
-		return cmp.Or(r.Evidence, "healthy")
-	}
-	return strings.ReplaceAll(string(r.Code), "-", " ")
 }

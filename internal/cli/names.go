@@ -134,8 +134,32 @@ func explainName(cmd *cobra.Command, name, clientText string) error {
 	return show(cmd, e, false, func(p page) { printNameExplanation(p, e) })
 }
 
+// describeAnswers says which addresses a name's clients may get.
+func describeAnswers(name *control.DNSName) string {
+	if name.BackupOf != "" {
+		return "is the backup of " + name.BackupOf
+	}
+	var sites []string
+	for _, site := range name.Sites {
+		var addresses []string
+		for _, a := range site.Answers {
+			if a.Eligible {
+				addresses = append(addresses, a.Address.String())
+			}
+		}
+		if len(addresses) > 0 {
+			sites = append(sites, fmt.Sprintf("site %s (%s)", site.Site, strings.Join(addresses, ", ")))
+		}
+	}
+	text := "can be answered with " + cmp.Or(strings.Join(sites, " or "), "no address")
+	if name.AllDown {
+		return "is down in every site, and " + text
+	}
+	return text
+}
+
 func printNameExplanation(p page, e control.NameExplanation) {
-	p.say("%s: TTL %ds%s", e.Name.Name, e.Name.TTL, prefixed(", backup of ", e.Name.BackupOf))
+	p.say("%s %s; TTL %ds", e.Name.Name, describeAnswers(&e.Name), e.Name.TTL)
 	if c := e.Client; c != nil {
 		p.say("client %s: region %s, ISP %s", c.Address, cmp.Or(c.Region, "unknown"), cmp.Or(c.ISP, "unknown"))
 		fmt.Fprintln(p)
@@ -157,7 +181,7 @@ func printNameExplanation(p page, e control.NameExplanation) {
 	}
 	fmt.Fprintln(p)
 	table(p, "SITE STATE SCORE NOTE", sites)
-	if e.Main == nil { // eligibility describes only the main name
+	if e.Main == nil && p.wide() { // eligibility describes only the main name
 		fmt.Fprintln(p)
 		table(p, "ADDRESS SITE ISP LINK WEIGHT ELIGIBLE", answers)
 	}

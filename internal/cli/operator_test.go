@@ -249,7 +249,7 @@ func TestPendingRouteIsNotShownAsActual(t *testing.T) {
 	}
 }
 
-// The cause is printed once, and repeated only in the check's row, which would otherwise be empty.
+// The cause is printed once, although the pool, the node and the health check all have it.
 func TestExplainDoesNotRepeatEvidence(t *testing.T) {
 	const cause = "0 of 1 servers up, 1 needed: 10.9.1.1:80: connection refused"
 	why := services.Reason{Code: services.CodePoolDown, Evidence: cause}
@@ -260,7 +260,7 @@ func TestExplainDoesNotRepeatEvidence(t *testing.T) {
 	e.Checks = append(e.Checks, checks.Status{ID: "web", Why: "10.9.1.1:80: connection refused"})
 	var b bytes.Buffer
 	printExplanation(page{Writer: &b, columns: 200}, e, time.Now())
-	if n := strings.Count(b.String(), "connection refused"); n != 2 || !strings.Contains(b.String(), "eligible when its checks rise") {
+	if n := strings.Count(b.String(), "connection refused"); n != 1 || !strings.Contains(b.String(), "eligible when its checks rise") {
 		t.Errorf("%d times:\n%s", n, b.String())
 	}
 }

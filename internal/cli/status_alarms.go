@@ -13,27 +13,35 @@ import (
 // advice. It lists the first few of each code and counts the rest, so that a fault that affects hundreds of services
 // does not hide another. self is the node whose alarms name no node.
 func printAlarms(p page, alarms []control.Alarm, self string, now time.Time) {
-	list := alarmList{page: p, now: now, counts: map[string]int{}, advised: map[string]string{}}
-	list.drift = slices.ContainsFunc(alarms, func(a control.Alarm) bool { return a.Code == control.AlarmDigestDiffers })
-	alarms = slices.SortedStableFunc(slices.Values(alarms), func(a, b control.Alarm) int { return alarmOrder(a.Code) - alarmOrder(b.Code) })
-	for _, group := range control.GroupAlarms(alarms, self) {
-		list.print(&group)
-	}
-	for _, code := range slices.Sorted(maps.Keys(list.counts)) {
-		if list.counts[code] > maxListedRows && !p.wide() {
-			p.say("%d more %s alarms: rhid status -o wide", list.counts[code]-maxListedRows, code)
-		}
-	}
+	list := alarmList{page: p, now: now}
+	list.printAll(alarms, self)
 }
 
 // alarmList prints groups of alarms, and remembers what it has printed.
 type alarmList struct {
 	page
 
+	adviceFirst bool // The advice comes before the alarms that the leading one has caused.
+
 	now     time.Time
 	drift   bool              // the nodes' configurations differ
 	counts  map[string]int    // the groups of each code, including those that there was no room for
 	advised map[string]string // for each advice, the alarm that it was printed with
+}
+
+func (l *alarmList) printAll(alarms []control.Alarm, self string) {
+	l.counts = map[string]int{}
+	l.advised = map[string]string{}
+	l.drift = slices.ContainsFunc(alarms, func(a control.Alarm) bool { return a.Code == control.AlarmDigestDiffers })
+	alarms = slices.SortedStableFunc(slices.Values(alarms), func(a, b control.Alarm) int { return alarmOrder(a.Code) - alarmOrder(b.Code) })
+	for _, group := range control.GroupAlarms(alarms, self) {
+		l.print(&group)
+	}
+	for _, code := range slices.Sorted(maps.Keys(l.counts)) {
+		if l.counts[code] > maxListedRows && !l.wide() {
+			l.say("%d more %s alarms: rhid status -o wide", l.counts[code]-maxListedRows, code)
+		}
+	}
 }
 
 // admit counts a group, and reports whether there is room for it.
@@ -51,11 +59,20 @@ func (l *alarmList) print(g *control.AlarmGroup) {
 		details += " (the configurations differ: see digest-differs)"
 	}
 	l.say("ALARM %s [%s]: %s", alarmSubject(g, l.now), control.Severity(g.Code), details)
+	if l.adviceFirst {
+		l.printAdvice(g)
+	}
 	for i := range g.Followers {
 		if follower := &g.Followers[i]; l.admit(follower) {
 			l.say("  - %s: %s", alarmSubject(follower, l.now), l.details(follower))
 		}
 	}
+	if !l.adviceFirst {
+		l.printAdvice(g)
+	}
+}
+
+func (l *alarmList) printAdvice(g *control.AlarmGroup) {
 	advice := g.FullAdvice()
 	if first, repeated := l.advised[advice]; repeated && !l.wide() {
 		l.say("  Advice: as for %s.", first)

@@ -72,7 +72,7 @@ func TestRestartOfTheOnlyRouterMovesNothing(t *testing.T) {
 	}
 	p.wantRouteHistory("lb-1")
 	for _, n := range p.hosts() {
-		if explained := n.Rhid("explain", "web"); strings.Contains(explained, "damped") {
+		if explained := n.Rhid("explain", "web", "-o", "wide"); strings.Contains(explained, "damped") {
 			t.Errorf("%s is damped:\n%s", n.Name, explained)
 		}
 	}
@@ -87,7 +87,7 @@ func TestStepDownOutlastsARestart(t *testing.T) {
 	p.awaitAlarm(control.AlarmSteppedDown)
 	p.observe(2 * aftermath)
 	p.wantRouteHistory("lb-1", "lb-2")
-	explained := p.lb2.Rhid("explain", "web")
+	explained := p.lb2.Rhid("explain", "web", "-o", "wide")
 	if !regexp.MustCompile(`(?s)RECOVERY.*\nlb-1 +stepped down +\S+ ago +10\.255\.0\.10.*\nnext: .*rhid failback`).MatchString(explained) {
 		t.Errorf("explain does not show the failed attempt:\n%s", explained)
 	}
