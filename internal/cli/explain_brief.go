@@ -74,7 +74,10 @@ func printBriefing(p page, e *control.Explanation, now time.Time) {
 	if hasNextStep || hasGivenUp {
 		p.say("Next: %s.", nextAttemptText(&e.Service, now))
 	}
-	b.printEvidence()
+	isCritical := func(a control.Alarm) bool { return control.Severity(a.Code) == control.Critical }
+	if e.Service.State != control.StateDown || !slices.ContainsFunc(e.Alarms, isCritical) { // The alarm of an outage has its evidence.
+		b.printEvidence()
+	}
 	b.printNodes()
 	b.printFailingChecks()
 }

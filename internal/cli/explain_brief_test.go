@@ -49,4 +49,12 @@ Health check two is down on this node: timed out
 	if diff := cmp.Diff(want, out.String()); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
+
+	e.Service.State = control.StateDown
+	e.Alarms[0].Code = control.AlarmNoHolder
+	out.Reset()
+	printExplanation(page{Writer: &out, columns: columns}, e, time.Now())
+	if strings.Contains(out.String(), "Evidence") {
+		t.Errorf("the evidence repeats the alarm of an outage:\n%s", &out)
+	}
 }
