@@ -6,7 +6,7 @@
 // nftables rules, probes the peers and counts local connections. It needs CAP_NET_ADMIN
 // and CAP_NET_RAW; a network namespace can have only one.
 //
-// See docs/how-to/connections.md for the packet path and the limits.
+// See docs/how-to/connections.md for the requirements, and maintainers/limits.md for the packet path.
 package forward
 
 import (

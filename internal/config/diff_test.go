@@ -30,6 +30,7 @@ services:
 		{"type: http", "type: http, fall: 3", ""},
 		{"type: http", "type: tcp", "checks.web.type: http -> tcp"},
 		{"type: http", "type: tcp, expect: hi", "checks.web.type: http -> tcp\nchecks.web.expect: (none) -> hi"},
+		{"asn: 65001", "asn: 65001, bfd: {}", "nodes.lb1.routers.a.bfd: (none) -> {}"},
 		{"10s", "2m", "services.atm.failback.delay: 10s -> 2m"},
 		{"8080", "8088", `services.atm.servers.addresses: ["10.9.1.1:8080"] -> ["10.9.1.1:8088"]`},
 		{"secret1", "secret3", `notify.chat.webhook.url: "********" -> "********"`},
