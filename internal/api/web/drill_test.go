@@ -29,7 +29,7 @@ func TestPageMarksDrills(t *testing.T) {
 	}
 	v := newView(snap, "")
 	v.groupAlarms()
-	v.Events = []control.Event{{Kind: "drill", Subject: "site:bj", What: "started"}}
+	v.events([]control.Event{{Kind: "drill", Subject: "site:bj", What: "started"}})
 	const mark = `<b class="badge">drill</b>`
 	wantOnPage(t, "en", v, "4 alarms "+mark, "s0 "+mark, "A drill of site:bj started")
 }

@@ -2,62 +2,208 @@ package web
 
 import (
 	"cmp"
+	"iter"
+	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"rhid/internal/alarm"
 	"rhid/internal/api/control"
+	"rhid/services"
 )
 
-// events merges the events of all nodes on the local clock. Membership and cluster-wide alarm events come
-// from this node only, to avoid duplicates.
-func (v *view) events() {
+const (
+	sameHappening = 10 * time.Second // the time within which all nodes record one fault or move
+	sameChange    = 5 * time.Minute  // the same for a change of the configuration, which goes from node to node
+	maxEventNames = 4                // the nodes or subjects that one line names
+)
+
+// eventLine is one move, alarm or operator's command. It stands for the events of all nodes that have recorded it.
+type eventLine struct {
+	control.Event // the first of those events
+
+	nodes    map[string]time.Time // when each node last recorded it
+	subjects map[string]bool
+}
+
+// eventLog turns the nodes' events, which it takes oldest first, into the lines of the page.
+type eventLog struct {
+	self       string
+	lines      []*eventLine
+	latest     map[happening]*eventLine
+	announcing map[string]map[string]bool // by node and service
+}
+
+// happening is what the events of one line have in common.
+type happening struct {
+	kind, what, code, detail string
+	cause                    alarm.Cause
+	from, to                 string // the nodes of a move
+	drill                    bool
+}
+
+// events lists the latest moves, alarms and operators' commands. `rhid events` has all the rest.
+func (v *view) events(recorded []control.Event) {
+	log := eventLog{self: v.Node, latest: map[happening]*eventLine{}, announcing: map[string]map[string]bool{}}
+	for _, e := range v.clusterEvents(recorded) {
+		log.take(e)
+	}
+	for _, line := range slices.Backward(log.lines) {
+		if len(line.subjects) > 0 && len(v.Events) < maxEvents {
+			v.Events = append(v.Events, line)
+		}
+	}
+}
+
+// clusterEvents returns the events of all nodes on the local clock, oldest first. It prefers the journal's, which include
+// those of dead nodes. A node without a journal has only the last few events that each peer reports.
+func (v *view) clusterEvents(recorded []control.Event) []control.Event {
+	all := recorded
+	behind := map[string]time.Duration{}
 	for _, h := range v.Reports {
+		behind[h.Node] = h.behind
 		for _, e := range h.Events {
-			onlyFromThatNode := e.Node == h.Node && !control.Shared(e.Code) && (e.Kind != "node" || e.Subject == h.Node)
-			if h.Node == v.Node || onlyFromThatNode {
-				e.Time = e.Time.Add(h.behind)
-				if e.What == "ends" || e.What == control.ProbesAnswered {
-					e.Detail = "" // it describes the fault that is over
-				}
-				v.Events = append(v.Events, e)
+			if len(recorded) == 0 && e.Node == h.Node {
+				all = append(all, e)
 			}
 		}
 	}
-	slices.SortStableFunc(v.Events, func(a, b control.Event) int { return cmp.Or(b.Time.Compare(a.Time), cmp.Compare(b.Seq, a.Seq)) })
-	v.Events = v.Events[:min(len(v.Events), maxEvents)]
-}
-
-// describeEvent returns an event and its cause as a sentence, from its codes. The sentence has the key
-// event.KIND.WHAT.CODE, or else event.KIND.WHAT. An event of a newer release appears in the daemon's own words.
-func (c catalogue) describeEvent(e control.Event) string {
-	key := e.Kind + "." + e.What
-	sentence := c.lookup("event", key+"."+e.Code)
-	if sentence == "" {
-		sentence = cmp.Or(c.lookup("event", key), c["event.other"])
-		if reason := c.causeOf(e); reason != "" {
-			sentence = c.format("page.because", sentence, reason)
+	for i := range all {
+		// A smaller offset is mostly the delay of the peer's answer, and would put a move before its command.
+		if offset := behind[all[i].Node]; offset.Abs() > time.Second {
+			all[i].Time = all[i].Time.Add(offset)
 		}
 	}
-	var cause alarm.Cause
-	if e.Alarm != nil {
-		cause = e.Alarm.Cause
+	slices.SortStableFunc(all, func(a, b control.Event) int { return a.Time.Compare(b.Time) })
+	return all
+}
+
+func (l *eventLog) take(e control.Event) {
+	switch e.Kind {
+	case "service":
+		l.takeVerdict(e)
+	case control.EventFailover:
+		// The failover says more than the new active node's announcement, which came just before it.
+		l.retract(happening{kind: "service", what: "announce", to: e.Node}, e, sameHappening)
+		e.Detail = ""
+		l.merge(e, sameHappening)
+	case "alarm":
+		if e.Node == l.self || !control.Shared(e.Code) { // every node records a cluster-wide alarm
+			e.Detail = ""
+			l.merge(e, sameHappening)
+		}
+	case "intent":
+		l.merge(e, 0) // only the node that received the command records it
+	case control.EventDrill:
+		if slices.Contains([]string{"started", "completed", "aborted"}, e.What) {
+			e.Detail = ""
+			l.merge(e, sameHappening)
+		}
+	case "daemon":
+		l.takeDaemonEvent(e)
+	}
+}
+
+// takeVerdict adds a line when a node begins to announce a service. A withdrawal has none, because it leads to another
+// node's announcement or to an alarm, unless an operator has asked for it.
+func (l *eventLog) takeVerdict(e control.Event) {
+	verdict := strings.TrimPrefix(e.What, "would ") // in shadow mode
+	if !slices.Contains([]string{"announce", "hold", "withdraw"}, verdict) {
+		return
+	}
+	if l.announcing[e.Node] == nil {
+		l.announcing[e.Node] = map[string]bool{}
+	}
+	// A backup route moves nothing while the active node is reachable.
+	announces := verdict == "announce" && e.Code != string(services.CodeBackup)
+	if announces && !l.announcing[e.Node][e.Subject] {
+		l.merge(control.Event{Time: e.Time, Node: e.Node, Kind: e.Kind, Subject: e.Subject, What: e.What}, time.Second)
+	}
+	l.announcing[e.Node][e.Subject] = announces
+}
+
+func (l *eventLog) takeDaemonEvent(e control.Event) {
+	switch e.What {
+	case control.Started:
+		delete(l.announcing, e.Node)
+	case "rolled-out", "rollout-undone":
+		l.retract(happening{kind: e.Kind, what: "reloaded"}, e, sameChange)
+		// The detail begins with the configuration's hash, and then names the operator and the reason.
+		e.Detail = e.Detail[max(0, strings.Index(e.Detail, "by "+e.Who)):]
+		l.merge(e, sameChange)
+	case "reloaded", "reload-refused", "confirmed", "rolled-back", "rotated", "rotation failed", "added here", "new key trusted":
+		e.Detail = "" // it has hashes, or a diff
+		l.merge(e, sameChange)
+	}
+}
+
+// merge adds an event to the latest line of the same happening, if that began within the window. Otherwise it begins a line.
+func (l *eventLog) merge(e control.Event, window time.Duration) {
+	key := happeningOf(e)
+	line := l.latest[key]
+	isRecent := line != nil && len(line.subjects) > 0 && e.Time.Sub(line.Time) < window
+	// A node records one happening for all its subjects at once, so a later event for the same subject is a new one.
+	isRepeated := isRecent && line.subjects[e.Subject] && line.recordedBefore(e)
+	if !isRecent || isRepeated {
+		line = &eventLine{Event: e, nodes: map[string]time.Time{}, subjects: map[string]bool{}}
+		l.lines = append(l.lines, line)
+		l.latest[key] = line
+	}
+	line.nodes[e.Node] = e.Time
+	line.subjects[e.Subject] = true
+}
+
+// recordedBefore reports that the line has an earlier event of the same node.
+func (line *eventLine) recordedBefore(e control.Event) bool {
+	at, known := line.nodes[e.Node]
+	return known && at.Before(e.Time)
+}
+
+// retract removes the subject of e from a recent line that was only a step towards e.
+func (l *eventLog) retract(step happening, e control.Event, window time.Duration) {
+	if line := l.latest[step]; line != nil && e.Time.Sub(line.Time) < window {
+		delete(line.subjects, e.Subject)
+	}
+}
+
+func happeningOf(e control.Event) happening {
+	key := happening{kind: e.Kind, what: e.What, code: e.Code, detail: e.Detail, drill: e.Drill}
+	fields := cmp.Or(e.Alarm, &control.AlarmFields{})
+	key.cause = fields.Cause
+	if e.Kind == "service" || e.Kind == control.EventFailover {
+		key.from = fields.AffectedNode
+		key.to = e.Node
+	}
+	return key
+}
+
+// describeEvent returns a line as a sentence, which has the key event.KIND.WHAT. A command of a newer release appears in
+// the daemon's own words.
+func (c catalogue) describeEvent(line *eventLine) string {
+	key := happeningOf(line.Event)
+	sentence := cmp.Or(c.lookup("event", line.Kind+"."+line.What), c["event.other"])
+	if reason := c.lookup("because", line.Code); line.Kind == control.EventFailover && reason != "" {
+		sentence = c.format("page.because", sentence, reason)
+	}
+	nodes := c.listNames(maps.Keys(line.nodes))
+	subjects := c.listNames(maps.Keys(line.subjects))
+	namesItsNode := line.Subject == line.Node || strings.HasSuffix(line.Subject, "@"+line.Node)
+	if line.Kind == "alarm" && !control.Shared(line.Code) && !namesItsNode {
+		subjects = c.format("page.on-nodes", subjects, nodes)
 	}
 	// One pass replaces all placeholders, so that a name which looks like one stays as it is.
 	return strings.NewReplacer(
-		"{node}", e.Node, "{subject}", e.Subject, "{service}", cmp.Or(e.Service, e.Subject), "{what}", e.What,
-		"{alarm}", c.alarmTitle(e.Code, cause),
+		"{node}", nodes, "{subject}", subjects, "{what}", line.What,
+		"{from}", cmp.Or(key.from, c["event.unnamed-node"]), "{alarm}", c.alarmTitle(line.Code, key.cause),
 	).Replace(sentence)
 }
 
-// causeOf returns the clause that says why an event has happened, or "".
-func (c catalogue) causeOf(e control.Event) string {
-	switch e.Kind {
-	case "check":
-		return c.lookup("cause", e.Code)
-	case "service", control.EventFailover:
-		return c.lookup("because", e.Code)
-	default:
-		return ""
+// listNames names the first few in alphabetical order, and counts the rest.
+func (c catalogue) listNames(all iter.Seq[string]) string {
+	names := slices.Sorted(all)
+	if more := len(names) - maxEventNames; more > 0 {
+		names = append(names[:maxEventNames], c.format("page.more", more))
 	}
+	return strings.Join(names, ", ")
 }

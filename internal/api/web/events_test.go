@@ -2,28 +2,98 @@ package web
 
 import (
 	"html"
+	"strings"
 	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
 
 	"rhid/internal/api/control"
 )
 
+// parseEvents reads one event from each line: time|node|kind|subject|what|code|detail. A failover is from the node a.
+func parseEvents(t *testing.T, lines string) (events []control.Event) {
+	t.Helper()
+	for line := range strings.Lines(strings.TrimSpace(lines)) {
+		field := strings.Split(strings.TrimSpace(line)+"||", "|")
+		after, err := time.ParseDuration(field[0])
+		if err != nil {
+			t.Fatal(err)
+		}
+		events = append(events, control.Event{
+			Time: time.Unix(0, 0).Add(after), Node: field[1], Kind: field[2], Subject: field[3], What: field[4], Code: field[5],
+			Detail: field[6], Who: "li", Alarm: &control.AlarmFields{AffectedNode: "a"},
+		})
+	}
+	return events
+}
+
+func wantEventLines(t *testing.T, events string, newestFirst ...string) {
+	t.Helper()
+	v := &view{}
+	v.Node = "b"
+	v.events(parseEvents(t, events))
+	var got []string
+	for _, line := range v.Events {
+		got = append(got, strings.TrimSpace(loadCatalogue("en").describeEvent(line)+" "+line.Detail))
+	}
+	if diff := cmp.Diff(newestFirst, got); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
+	}
+}
+
+func TestFailoverIsOneEventLine(t *testing.T) {
+	wantEventLines(t, `
+		0s|a|check|tcp|down|refused
+		0s|a|service|atm|withdraw|check-down
+		1s|b|service|atm|announce|chosen
+		1s|b|route|10.255.0.10/32|announced
+		1s|c|service|atm|announce|backup
+		2s|b|failover|atm|taken over|check-down|from a to b: refused`,
+		"atm failed over to b from a: its health check failed")
+}
+
+func TestDrainIsACommandAndAMove(t *testing.T) {
+	wantEventLines(t, `
+		0s|a|intent|node:a|drain set||by li: CHG1
+		1s|a|service|atm|hold|handover
+		1s|b|service|atm|announce|chosen
+		1s|b|service|pos|announce|chosen
+		5s|b|service|atm|announce|pinned`,
+		"b now announces atm, pos", "An operator drained node:a by li: CHG1")
+}
+
+func TestAlarmOfSeveralNodesIsOneEventLine(t *testing.T) {
+	wantEventLines(t, `
+		0s|b|alarm|a|begins|node-dead
+		0s|c|alarm|a|begins|node-dead
+		1s|b|alarm|tor|begins|bfd-down
+		2s|c|alarm|tor|begins|bfd-down
+		3s|c|alarm|tor|ends|bfd-down
+		5s|c|alarm|tor|begins|bfd-down`,
+		"Alarm for tor on c: A BFD session is down", "The alarm for tor on c ended: A BFD session is down",
+		"Alarm for tor on b, c: A BFD session is down", "Alarm for a: A node does not respond")
+}
+
+func TestRolloutIsOneEventLineWithoutHashOrDiff(t *testing.T) {
+	wantEventLines(t, `
+		0s|a|daemon|a|reloaded||0a1b2c: fall 3 to 4
+		20s|b|daemon|b|reloaded||0a1b2c: fall 3 to 4
+		30s|a|daemon|a|rolled-out||0a1b2c, revision 2, by li: CHG2
+		31s|b|daemon|b|rolled-out||0a1b2c, revision 2, by li: CHG2
+		50s|b|daemon|b|reloaded||3d4e5f: fall 4 to 5`,
+		"The configuration was reloaded on b", "A rollout changed the configuration of a, b by li: CHG2")
+}
+
 func TestEventsAreSentences(t *testing.T) {
-	for _, tt := range []struct{ kind, subject, what, code, english, chinese string }{
-		{
-			"service", "counter", "withdraw", "check-down",
-			"lb-1 withdrew counter: its health check failed", "lb-1 撤销了 counter：它的健康检查失败",
-		},
-		{"service", "atm", "withdraw", "better-node", "lb-1 leaves atm to another node", "lb-1 把 atm 留给其他节点"},
-		{"service", "atm", "clients", "failing", "The clients of atm fail at lb-1", "atm 的客户端在 lb-1 失败"},
-		{"check", "tcp", "down", "refused", "The health check tcp failed on lb-1", "lb-1 上的健康检查 tcp 失败：连接被拒绝"},
-		{"node", "lb-2", "dead", "node-dead", "lb-1 lost contact with lb-2", "lb-1 与 lb-2 失去联系"},
-		{"intent", "{node} 100%s <b>", "drain set", "", "An operator drained {node} 100%s <b>", "运维人员排空了 {node} 100%s <b>"},
-		{"alarm", "atm", "begins", "newer", "Alarm for atm: newer", "atm 出现告警：newer"},
-		{"newer", "atm", "happened", "", "lb-1 reports of atm: happened", "lb-1 报告 atm：happened"},
+	for _, tt := range []struct{ event, english, chinese string }{
+		{"intent|{node} 100%s <b>|drain set", "An operator drained {node} 100%s <b>", "运维人员排空了 {node} 100%s <b>"},
+		{"alarm|atm|begins|newer", "Alarm for atm on lb-1: newer", "atm（lb-1） 出现告警：newer"},
+		{"intent|atm|newer set", "lb-1 reports of atm: newer set", "lb-1 报告 atm：newer set"},
 	} {
 		v := newView(busy(t, 1), "")
-		v.Events = []control.Event{{Node: "lb-1", Kind: tt.kind, Subject: tt.subject, What: tt.what, Code: tt.code, Detail: "page.alarms"}}
-		wantOnPage(t, "en", v, "<p>"+html.EscapeString(tt.english)+" <", `translate="no">page.alarms</i>`)
-		wantOnPage(t, "zh", v, "<p>"+html.EscapeString(tt.chinese)+" <", `translate="no">page.alarms</i>`)
+		v.events(parseEvents(t, "0s|lb-1|"+tt.event))
+		wantOnPage(t, "en", v, "<p>"+html.EscapeString(tt.english)+" <")
+		wantOnPage(t, "zh", v, "<p>"+html.EscapeString(tt.chinese)+" <")
 	}
 }

@@ -26,8 +26,8 @@ func (o *others) Local(_ context.Context, node string) (*report.Local, error) {
 	}
 	late := time.Now().Add(-time.Hour)
 	return &report.Local{Now: late, Events: []control.Event{
-		{Node: "b", Kind: "service", Subject: "atm", Time: late}, {Node: "b", Kind: "node", Subject: "c", Time: late},
-		{Node: "a", Subject: "a lie", Time: late},
+		{Node: "b", Kind: "service", Subject: "atm", What: "announce", Time: late}, {Node: "b", Kind: "node", Subject: "c", Time: late},
+		{Node: "a", Kind: "intent", Subject: "a lie", Time: late},
 	}}, nil
 }
 
@@ -55,7 +55,7 @@ func TestBrowsersSharePeerQueries(t *testing.T) {
 		if why := v.Reports[2].Missing; why != "it hangs" {
 			t.Errorf("of the host that hangs the page says %q", why)
 		}
-		if v.events(); len(v.Events) != 1 || v.Events[0].Time.Before(began) {
+		if v.events(nil); len(v.Events) != 1 || v.Events[0].Time.Before(began) {
 			t.Errorf("events: %+v", v.Events)
 		}
 		synctest.Wait()

@@ -173,7 +173,7 @@ func (s *server) buildView(ctx context.Context, find string) (*view, error) {
 	v.Reports = s.hosts(ctx, host{Local: own, Node: v.Node}, v.Hosts)
 	v.countConnections()
 	v.groupAlarms()
-	v.events()
+	v.events(s.src.RecordedEvents())
 	held = slices.DeleteFunc(held, func(h control.Held) bool { return h.Node == "" })
 	v.timeline(append(held, s.src.Outages(snap.Now.Add(-timelineWindow))...))
 	return v, nil

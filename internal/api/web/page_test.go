@@ -53,7 +53,7 @@ func (*hostile) Local(context.Context, string) (*report.Local, error) {
 }
 
 func (*hostile) Events(context.Context, uint64) ([]control.Event, error) {
-	return []control.Event{{Time: time.Now(), Subject: evil, What: evil, Code: evil, Detail: evil}}, nil
+	return []control.Event{{Time: time.Now(), Node: evil, Kind: "intent", Subject: evil, What: evil, Code: evil, Detail: evil}}, nil
 }
 
 func (*hostile) Held(_ context.Context, since time.Time) ([]control.Held, error) {
@@ -100,6 +100,8 @@ func TestTimeline(t *testing.T) {
 		t.Errorf("from %v (-want +got):\n%s", v.Ticks[0], d)
 	}
 }
+
+func (*hostile) RecordedEvents() []control.Event { return nil }
 
 func (*hostile) Outages(time.Time) []control.Held { return nil }
 

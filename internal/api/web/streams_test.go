@@ -107,6 +107,8 @@ func TestBrowsersDoNotUseUpTheRateLimitOfMetrics(t *testing.T) {
 	})
 }
 
+func (quiet) RecordedEvents() []control.Event { return nil }
+
 func (quiet) Outages(time.Time) []control.Held { return nil }
 
 func (quiet) Connections(context.Context) conncount.Counts { return conncount.Counts{} }

@@ -35,9 +35,9 @@ type view struct {
 	Ticks     []time.Time
 	Reports   []host // local report of each of Hosts
 	Alarms    []alarmSection
-	Raised    int             // lines of the alarm list, including unlisted ones
-	Events    []control.Event // newest first
-	seen      uint64          // sequence number of this node's latest event
+	Raised    int          // lines of the alarm list, including unlisted ones
+	Events    []*eventLine // newest first
+	seen      uint64       // sequence number of this node's latest event
 
 	Differences []report.Difference // peers with another configuration
 

@@ -33,6 +33,8 @@ type Source interface {
 	Local(ctx context.Context, node string) (*report.Local, error)
 	// Outages returns the periods in which the clients of a service were not served.
 	Outages(since time.Time) []control.Held
+	// RecordedEvents returns a copy of the recent events of all nodes from the journal, or none if there is no journal.
+	RecordedEvents() []control.Event
 	// Connections counts the clients' connections on this host.
 	Connections(ctx context.Context) conncount.Counts
 }
