@@ -166,7 +166,7 @@ func TestDNSEfficiencyBesideGdnsd(t *testing.T) {
 	slices.Sort(gdnsdRates)
 	rhidRate := rhidRates[benchRounds/2]
 	gdnsdRate := gdnsdRates[benchRounds/2]
-	figures.Publish(t, "dns-rate", fmt.Sprintf("| server | queries per CPU-second | relative to gdnsd | peak memory |\n|---|---|---|---|\n"+
+	figures.Report(t, "dns-rate", fmt.Sprintf("| server | queries per CPU-second | relative to gdnsd | peak memory |\n|---|---|---|---|\n"+
 		"| `rhid dns` | %.0f | %.2f × | %.0f MiB |\n| gdnsd | %.0f | 1.00 × | %.0f MiB |\n",
 		rhidRate, rhidRate/gdnsdRate, peakMiB(t, rhid), gdnsdRate, peakMiB(t, gdnsd)))
 	if rhidRate < gdnsdRate/2 || peakMiB(t, rhid) >= 100 {

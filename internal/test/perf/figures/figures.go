@@ -40,14 +40,11 @@ func Publish(t *testing.T, name, text string) {
 	write(t, page, before+begin+"\n"+text+"\n"+end+after)
 }
 
-// Attach writes a file that a section refers to, beside each copy of the section.
+// Attach writes a file that a report refers to, beside that report.
 func Attach(t *testing.T, name, content string) {
 	t.Helper()
 	if dir := os.Getenv("RHID_FIGURES"); dir != "" {
 		write(t, filepath.Join(dir, name), content)
-	}
-	if page := os.Getenv("RHID_FIGURES_PAGE"); page != "" {
-		write(t, filepath.Join(filepath.Dir(page), name), content)
 	}
 }
 

@@ -1,7 +1,8 @@
 //go:build bench
 
 // Package peers compares rhid with ExaBGP, keepalived and HAProxy for `make bench-peers`.
-// docs/reference/figures.md describes the method.
+// docs/reference/figures.md describes the method. In addition, TestPeers fails a service midway between two checks to time
+// the removal of its route, and counts the CPU time of the nc or curl that ExaBGP and keepalived start for each check.
 package peers
 
 import (
@@ -66,6 +67,6 @@ func TestPeers(t *testing.T) {
 	tables := strings.Join([]string{failoverTable(failovers), faultTable(failovers), firewallTable(firewalls), costTable(costs)}, "\n")
 	report := fmt.Sprintf("Times are medians, with their range (n = %d).\n\n%s\n![Times and CPU cost on logarithmic axes](%s)\n\n%s",
 		runs, tables, plotName, environment)
-	figures.Publish(t, "peers", report)
+	figures.Report(t, "peers", report)
 	figures.Attach(t, plotName, plot(t, failovers, costs))
 }
