@@ -247,7 +247,7 @@ func TestEveryPanelKeepsClustersApart(t *testing.T) {
 		`rhid_service_announced{$,service="web"}`, `rhid_service_role{$,service="web",role="active"}`,
 		`rhid_check_duration_seconds_bucket{$,check="c",le="+Inf"}`, `rhid_check_failures_total{$,check="c",cause="tls"}`,
 		`rhid_withdraw_duration_seconds_bucket{$,le="+Inf"}`, `rhid_decision_duration_seconds_bucket{$,le="+Inf"}`,
-		`rhid_cluster_round_trip_seconds{$,node="lb-2"}`,
+		`rhid_cluster_round_trip_seconds{$,node="lb-2"}`, `rhid_service_standby_readiness{$,service="web",state="blocked",reason="r"}`,
 	} {
 		series[name] = "1"
 	}
