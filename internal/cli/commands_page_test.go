@@ -11,19 +11,22 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"rhid/internal/test/essentials"
 )
 
 const commandsPageFile = "../../docs/reference/commands.md"
 
 const commandsPageHead = "# Commands\n\n" +
 	"<!-- Generated from the commands' help: go test ./internal/cli -run TestCommandsPage -update -->\n\n" +
-	"This page describes every command with its flags. On a host, `man rhid` and each command's `--help` do the same.\n\n" +
+	"This page describes every command with its flags. On a host, `man rhid` and each command's `--help` do the same.\n" +
+	"The production deployment needs only the [essential commands](essentials.md), which are in **bold**. The others are optional.\n\n" +
 	"The exit status is 0 for success, and 1 if the command has failed or its answer is no.\n" +
 	"It is 2 for a wrong command line or configuration, and 3 if the daemon does not answer.\n"
 
 // TestCommandsPage checks that the manual's page of commands agrees with their help.
 func TestCommandsPage(t *testing.T) {
-	want := renderCommandsPage(newRootCmd(testBuild))
+	want := renderCommandsPage(newRootCmd(testBuild), essentials.Read(t, "../../docs").Commands)
 	if *update {
 		if err := os.WriteFile(commandsPageFile, []byte(want), 0o644); err != nil {
 			t.Fatal(err)
@@ -39,7 +42,7 @@ func TestCommandsPage(t *testing.T) {
 }
 
 // renderCommandsPage lists the commands by task, as the help does, and then describes them in the same order.
-func renderCommandsPage(root *cobra.Command) string {
+func renderCommandsPage(root *cobra.Command, essential map[string]bool) string {
 	root.InitDefaultCompletionCmd()
 	var index, entries strings.Builder
 	for _, group := range append(root.Groups(), &cobra.Group{Title: "Other commands:"}) {
@@ -50,7 +53,14 @@ func renderCommandsPage(root *cobra.Command) string {
 			}
 			for _, cmd := range visibleCommands(top) {
 				path := cmd.CommandPath()
-				fmt.Fprintf(&index, "- [%s](#%s): %s.\n", path, strings.ReplaceAll(path, " ", "-"), escapeMarkdown(cmd.Short))
+				link := fmt.Sprintf("[%s](#%s)", path, strings.ReplaceAll(path, " ", "-"))
+				fmt.Fprintf(&entries, "\n## %s\n", path)
+				if essential[path] {
+					link = "**" + link + "**"
+				} else {
+					entries.WriteString("\n*Optional.*\n")
+				}
+				fmt.Fprintf(&index, "- %s: %s.\n", link, escapeMarkdown(cmd.Short))
 				writeCommandEntry(&entries, cmd)
 			}
 		}
@@ -73,7 +83,6 @@ func visibleCommands(cmd *cobra.Command) (all []*cobra.Command) {
 }
 
 func writeCommandEntry(page *strings.Builder, cmd *cobra.Command) {
-	fmt.Fprintf(page, "\n## %s\n", cmd.CommandPath())
 	writeTextBlock(page, cmd.UseLine())
 	// Help text is laid out for a terminal. Markdown would run indented lines and columns together.
 	hasLayout := regexp.MustCompile(`\t|  `)

@@ -14,6 +14,7 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"rhid/internal/config/strict"
+	"rhid/internal/test/essentials"
 )
 
 const (
@@ -27,6 +28,9 @@ const keysPageHead = `# Configuration keys
 
 This page explains every key of [the configuration file](configuration.md). [reference.yaml](../reference.yaml) shows them all in place.
 A dot in a heading means that one key stands inside another. A structure that occurs in several places, such as a router, is described once.
+
+The production deployment uses only the [essential keys](essentials.md), whose sections are in **bold** in the index.
+All other keys are marked as optional.
 
 The *active node* of a service announces its virtual IP addresses (VIPs), and a *standby* can take over. A route's *rank* says how much
 the routers should prefer it, with 0 as the best. The [glossary](glossary.md) has the other terms.
@@ -61,7 +65,8 @@ type keySection struct {
 	About         string
 	Keys          map[string]string
 
-	goType reflect.Type
+	goType    reflect.Type
+	essential []string // the keys that the production deployment uses
 }
 
 func (s *keySection) heading() string { return cmp.Or(s.Title, "Keys in "+s.Path) }
@@ -122,7 +127,39 @@ func newKeysPage(t *testing.T) *keysPage {
 		}
 		p.byType[s.goType] = s
 	}
+	for key := range essentials.Read(t, "../../docs").Keys {
+		p.markEssential(reflect.TypeFor[Config](), key)
+	}
 	return p
+}
+
+// markEssential marks each key on a path such as services.check.type, which begins in the type t.
+func (p *keysPage) markEssential(t reflect.Type, path string) {
+	for t.Kind() == reflect.Pointer || t.Kind() == reflect.Slice {
+		t = t.Elem()
+	}
+	if t == reflect.TypeFor[CheckRef]() { // the deployment has only checks of the type haproxy
+		haproxy := slices.IndexFunc(p.sections, func(s *keySection) bool { return s.Check == "haproxy" })
+		p.markEssential(p.sections[haproxy].goType, path)
+		t = reflect.TypeFor[Check]()
+	}
+	section := p.byType[t]
+	if section == nil {
+		return
+	}
+	name, rest, _ := strings.Cut(path, ".")
+	keys, _ := p.keysOf(t)
+	for _, key := range keys {
+		if key.Name == name {
+			section.essential = append(section.essential, name)
+			p.markEssential(key.Type, rest)
+		}
+	}
+	for field := range t.Fields() {
+		if field.Anonymous {
+			p.markEssential(field.Type, path)
+		}
+	}
 }
 
 // findStructs records, by name, the structs that the YAML keys of t lead to.
@@ -153,13 +190,17 @@ func (p *keysPage) render() string {
 func (p *keysPage) writeIndex() {
 	var sections, structures, checkTypes []string
 	for _, s := range p.sections {
+		link := s.link()
+		if len(s.essential) > 0 {
+			link = "**" + link + "**"
+		}
 		switch {
 		case s.Check != "":
-			checkTypes = append(checkTypes, s.link())
+			checkTypes = append(checkTypes, link)
 		case s.Path != "", s.goType == reflect.TypeFor[Config]():
-			sections = append(sections, s.link())
+			sections = append(sections, link)
 		default:
-			structures = append(structures, s.link())
+			structures = append(structures, link)
 		}
 	}
 	p.writeParagraph("**Sections:** " + strings.Join(sections, ",\n"))
@@ -192,7 +233,16 @@ func (p *keysPage) writeSection(s *keySection) {
 		}
 		p.writeHeading("###", s.keyHeading(key.Name))
 		p.writeParagraph(sentences)
-		p.writeParagraph(p.describeValue(key))
+		switch {
+		case slices.Contains(s.essential, key.Name):
+			p.writeParagraph("**Essential.** " + p.describeValue(key))
+		case key.Required && len(s.essential) > 0:
+			p.t.Errorf("essentials.md lacks the required key %s", s.keyHeading(key.Name))
+		case key.Required:
+			p.writeParagraph("*In an optional section.* " + p.describeValue(key))
+		default:
+			p.writeParagraph("*Optional.* " + p.describeValue(key))
+		}
 	}
 	for name := range s.Keys {
 		if !slices.ContainsFunc(keys, func(key strict.FieldInfo) bool { return key.Name == name }) {
