@@ -25,7 +25,7 @@ func (c Condition) English() string {
 
 // Chinese returns the condition's name in Chinese.
 func (c Condition) Chinese() string {
-	return [...]string{"正常", "冗余下降", "无备用节点", "客户端连接失败", "不可达", "中断"}[c]
+	return [...]string{"正常", "冗余降低", "无备节点", "客户端连接失败", "不可达", "中断"}[c]
 }
 
 // AffectsClients reports whether clients fail in this condition.

@@ -201,7 +201,7 @@ func gossipRows() []Row {
 					Command: "grep -n detection /etc/rhid/rhid.yaml # set it as the evidence says, and restart each node",
 					English: "The round trip to the peer is too long for the heartbeat. Set `cluster.detection` to the value that the alarm " +
 						"names, and restart each node.",
-					Chinese: "到对端的往返时间超过了心跳的时限。请按告警的提示设置 `cluster.detection`，并逐个重启节点。",
+					Chinese: "到对等节点的往返时间超过了心跳的时限。请按告警的提示设置 `cluster.detection`，并逐个重启节点。",
 				},
 			},
 		},

@@ -172,12 +172,12 @@ func redundancyRows() []Row {
 			Grade:   GradeProblem, Command: readRunbook,
 			English: Text{
 				Title:   "A group's check fails",
-				Meaning: "A group's health check is down or degraded on this node.",
+				Meaning: "A group's health check fails or has a warning on this node.",
 				Advice:  "Run `rhid explain` for any member of the group, and repair what the check reports.",
 			},
 			Chinese: Text{
 				Title:   "服务组检查异常",
-				Meaning: "服务组的检查在本节点失败或降级。",
+				Meaning: "服务组的检查在本节点失败或有警告。",
 				Advice:  "对任一成员执行 `rhid explain` 可看到该检查。",
 			},
 			Links: []string{"how-to/groups.md"},
@@ -193,7 +193,7 @@ func redundancyRows() []Row {
 				Advice: "Repair the nodes that the alarm names before any maintenance on the active node.",
 			},
 			Chinese: Text{
-				Title:   "无备用节点",
+				Title:   "无备节点",
 				Meaning: "服务可用，但故障使它没有可接管的节点。仅由排空、计划内停止或配置造成时不触发。",
 				Advice:  "先修复告警指出的节点，再对主节点做任何维护。",
 			},
@@ -269,7 +269,7 @@ func redundancyRows() []Row {
 			},
 			Chinese: Text{
 				Title: "连接转发故障",
-				Meaning: "切换可能重置连接：`keep_connections` 无法建立，对端未通过隧道应答，或防火墙丢弃、转换了隧道报文。" +
+				Meaning: "切换可能重置连接：`keep_connections` 无法建立，对等节点未通过隧道应答，或防火墙丢弃、转换了隧道报文。" +
 					"VIP 照常发布。",
 				Advice: "按告警的提示处理，或执行 `rhid doctor`。",
 			},
@@ -301,13 +301,13 @@ func redundancyRows() []Row {
 					Command: acceptFromNodes("udp", "{tunnel-port}"),
 					English: "The peer is running but does not answer through the tunnel. Open the tunnel's UDP port between the nodes, and check " +
 						"the peer's configuration.",
-					Chinese: "对端在运行，但未通过隧道应答。请在节点之间放行隧道的 UDP 端口，并检查对端的配置。",
+					Chinese: "对等节点在运行，但未通过隧道应答。请在节点之间放行隧道的 UDP 端口，并检查对等节点的配置。",
 				},
 				{
 					Cause: CauseOldPeer, Grade: GradeProblem,
 					Command: readRunbook,
 					English: "The peer's version of rhid cannot forward connections. Upgrade it.",
-					Chinese: "对端的 rhid 版本不支持连接转发，请升级。",
+					Chinese: "对等节点的 rhid 版本不支持连接转发，请升级。",
 				},
 			},
 		},
@@ -339,8 +339,8 @@ func redundancyRows() []Row {
 			},
 			Chinese: Text{
 				Title:   "交接受阻",
-				Meaning: "计划内切换无法完成：没有接任节点，或未能证实其可达，原节点因此保留路由。",
-				Advice:  "不要停止原节点。修复接任节点或通往它的路径，再重新执行 `drain`、`switch` 或 `failback`。",
+				Meaning: "计划内切换无法完成：没有继任节点，或未能证实其可达，原节点因此保留路由。",
+				Advice:  "不要停止原节点。修复继任节点或通往它的路径，再重新执行 `drain`、`switch` 或 `failback`。",
 			},
 			Links: []string{"reference/path-probes.md#handover"},
 		},
@@ -355,7 +355,7 @@ func redundancyRows() []Row {
 					"filters. Then run `rhid failback` for the service.",
 			},
 			Chinese: Text{
-				Title:   "节点已退出",
+				Title:   "节点已退位",
 				Meaning: "该节点未能服务所有站点，因此已退位，只作为最后的选择。",
 				Advice: "`rhid explain SERVICE` 会显示失败之处。检查其防火墙、VIP 上的监听，以及路由器的端口和过滤；" +
 					"然后执行 `rhid failback SERVICE`。",
@@ -387,8 +387,8 @@ func redundancyRows() []Row {
 			},
 			Chinese: Text{
 				Title:   "切换已撤销",
-				Meaning: "服务在接任节点上不可达，原节点已将其收回，即使它已被排空。",
-				Advice:  "不要停止原节点。修复接任节点，或重复该命令以尝试下一个节点。",
+				Meaning: "服务在继任节点上不可达，原节点已将其收回，即使它已被排空。",
+				Advice:  "不要停止原节点。修复继任节点，或重复该命令以尝试下一个节点。",
 			},
 		},
 		{
@@ -460,8 +460,8 @@ func redundancyRows() []Row {
 			},
 			Chinese: Text{
 				Title:   "流量未按比例分担",
-				Meaning: "路径探测表明，路由器没有按流量迁移或 `failback.ramp` 要求的比例分配流量。",
-				Advice:  "启用加权多路径，或用 `rhid switch SERVICE --auto` 结束迁移。",
+				Meaning: "路径探测表明，路由器没有依照按比例切流或 `failback.ramp` 要求的比例分配流量。",
+				Advice:  "启用加权多路径，或用 `rhid switch SERVICE --auto` 结束切流。",
 			},
 			Links: []string{"how-to/groups.md#shift-a-share-of-traffic"},
 		},
@@ -630,7 +630,7 @@ func redundancyRows() []Row {
 				Advice: "Run `rhid checks` for the service, and repair what its health checks report.",
 			},
 			Chinese: Text{
-				Title:   "降级",
+				Title:   "健康检查有警告",
 				Meaning: "服务的健康检查在本节点通过，但带有警告，例如应答缓慢或证书即将过期。",
 				Advice:  "执行 `rhid checks SERVICE`。",
 			},

@@ -94,7 +94,7 @@ func trafficRows() []Row {
 			Chinese: Text{
 				Title:   "客户端连接失败",
 				Meaning: "客户端的报文到达了该节点，但连接失败。切换无济于事时，告警会持续。",
-				Advice: "告警给出了端口。检查其监听、主机防火墙和回程路由。若所有节点都已退出，rhid 可能让服务留在仍有部分客户端可用的节点上。" +
+				Advice: "告警给出了端口。检查其监听、主机防火墙和回程路由。若所有节点都已退位，rhid 可能让服务留在仍有部分客户端可用的节点上。" +
 					"修复后执行 `rhid failback`，重新尝试各节点。",
 			},
 			Links:    []string{"getting-started/failures.md#what-the-clients-decide"},
@@ -236,7 +236,7 @@ func hostFirewallVariant() Variant {
 		Command: "nft list ruleset # or iptables-save; on each node, admit the port that the alarm names",
 		English: "SYNs arrive and the listener is there, so check the host's firewall with `nft list ruleset` or `iptables-save`. " +
 			"It must admit the port for the VIP, on the standbys too.",
-		Chinese: "SYN 已到达，监听也存在，请用 `nft list ruleset` 或 `iptables-save` 检查主机防火墙。它必须放行 VIP 的该端口，备用节点也一样。",
+		Chinese: "SYN 已到达，监听也存在，请用 `nft list ruleset` 或 `iptables-save` 检查主机防火墙。它必须放行 VIP 的该端口，备节点也一样。",
 	}
 }
 

@@ -31,7 +31,7 @@ func TestMapHasTheTakeoverOrderAndALegend(t *testing.T) {
 	v := viewOf(control.Service{State: control.StateUp})
 	wantOnPage(t, "en", v, ">3</b> failed", ">1</b> active", ">2</b> standby<small>takes over next",
 		`id="map-legend"`, "place in the takeover order", "active, serving", "active, clients fail", "cannot take over")
-	wantOnPage(t, "zh", v, ">3</b> 故障", ">1</b> 主用", ">2</b> 备用<small>下一个接管", `id="map-legend"`, "接管次序")
+	wantOnPage(t, "zh", v, ">3</b> 故障", ">1</b> 主节点", ">2</b> 备节点<small>下一个接管", `id="map-legend"`, "接管次序")
 }
 
 func TestOnlyTheNodeWhoseClientsFailIsMarked(t *testing.T) {
@@ -61,7 +61,7 @@ func TestOnlyTheNodeWhoseClientsFailIsMarked(t *testing.T) {
 	}
 	v := viewOf(control.Service{State: down})
 	wantOnPage(t, "en", v, `active<small class="verdict">× clients fail here`)
-	wantOnPage(t, "zh", v, `主用<small class="verdict">× 客户端在此失败`)
+	wantOnPage(t, "zh", v, `主节点<small class="verdict">× 客户端在此失败`)
 }
 
 // Gossip has only this node's count and the retained connections, which must not hide the active node's.

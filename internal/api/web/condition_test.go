@@ -62,7 +62,7 @@ func TestHeadlineFollowsTheStateAndSaysWhatIsMissing(t *testing.T) {
 		},
 		{
 			service(control.StateDegraded, control.DeliveryServed, control.StateUp, control.BasisClients),
-			"banner amber", "Reduced redundancy: atm", "冗余下降：atm", "冗余不足",
+			"banner amber", "Reduced redundancy: atm", "冗余降低：atm", "冗余不足",
 		},
 		{
 			service(control.StateUnverified, control.DeliveryUnverified, control.StateUnverified, control.BasisProbesUnanswered),

@@ -22,9 +22,9 @@ func TestHeadlineShowsTheWorstCondition(t *testing.T) {
 		alarms                  []control.Alarm
 		class, english, chinese string
 	}{
-		{serviceAlarms(control.AlarmCannotServe, "s1"), "banner amber", "Reduced redundancy: s1", "冗余下降：s1"},
-		{serviceAlarms(control.AlarmNoStandby, "s2", "s3"), "banner amber", "No standby: s2, s3", "无备用节点：s2, s3"},
-		{serviceAlarms(control.AlarmNoStandby, "s0", "s1", "s2", "s3"), "banner amber", "No standby: 4 services", "无备用节点：4 个业务"},
+		{serviceAlarms(control.AlarmCannotServe, "s1"), "banner amber", "Reduced redundancy: s1", "冗余降低：s1"},
+		{serviceAlarms(control.AlarmNoStandby, "s2", "s3"), "banner amber", "No standby: s2, s3", "无备节点：s2, s3"},
+		{serviceAlarms(control.AlarmNoStandby, "s0", "s1", "s2", "s3"), "banner amber", "No standby: 4 services", "无备节点：4 个服务"},
 		{serviceAlarms(control.AlarmNoHolder, "s3"), "banner red", "Outage: s3", "中断：s3"},
 		{serviceAlarms(control.AlarmNoHolder, "s0", "s1", "s2", "s3"), "banner red total", "Total outage", "全部中断"},
 	} {
