@@ -16,6 +16,7 @@ import (
 const (
 	sameHappening = 10 * time.Second // the time within which all nodes record one fault or move
 	sameChange    = 5 * time.Minute  // the same for a change of the configuration, which goes from node to node
+	commandDelay  = time.Second / 10 // a command is recorded once it is in force, which can be just after the move that it causes
 	maxEventNames = 4                // the nodes or subjects that one line names
 )
 
@@ -73,6 +74,9 @@ func (v *view) clusterEvents(recorded []control.Event) []control.Event {
 		// A smaller offset is mostly the delay of the peer's answer, and would put a move before its command.
 		if offset := behind[all[i].Node]; offset.Abs() > time.Second {
 			all[i].Time = all[i].Time.Add(offset)
+		}
+		if all[i].Kind == "intent" {
+			all[i].Time = all[i].Time.Add(-commandDelay)
 		}
 	}
 	slices.SortStableFunc(all, func(a, b control.Event) int { return a.Time.Compare(b.Time) })

@@ -55,7 +55,7 @@ func TestFailoverIsOneEventLine(t *testing.T) {
 
 func TestDrainIsACommandAndAMove(t *testing.T) {
 	wantEventLines(t, `
-		0s|a|intent|node:a|drain set||by li: CHG1
+		1.01s|a|intent|node:a|drain set||by li: CHG1
 		1s|a|service|atm|hold|handover
 		1s|b|service|atm|announce|chosen
 		1s|b|service|pos|announce|chosen
