@@ -16,7 +16,7 @@ import (
 const (
 	sameHappening = 10 * time.Second // the time within which all nodes record one fault or move
 	sameChange    = 5 * time.Minute  // the same for a change of the configuration, which goes from node to node
-	commandDelay  = time.Second / 10 // a command is recorded once it is in force, which can be just after the move that it causes
+	commandDelay  = time.Second / 10 // a command can be recorded just after the move that it causes
 	maxEventNames = 4                // the nodes or subjects that one line names
 )
 
