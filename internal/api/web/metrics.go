@@ -2,8 +2,10 @@ package web
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"net/http"
 	"runtime"
 	"strconv"
@@ -39,7 +41,13 @@ func (s *server) metrics() http.Handler {
 // errorLogger logs the errors of the Prometheus client library.
 type errorLogger struct{ log *slog.Logger }
 
+// Println ignores a scraper that has gone away, which the library reports again for each remaining metric.
 func (c errorLogger) Println(v ...any) {
+	for _, part := range v {
+		if err, ok := part.(error); ok && errors.As(err, new(*net.OpError)) {
+			return
+		}
+	}
 	c.log.Warn("metrics are incomplete", "error", fmt.Sprint(v...))
 }
 
