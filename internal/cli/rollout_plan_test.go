@@ -127,7 +127,7 @@ func TestRouterNoticeCoversTheOSPFLink(t *testing.T) {
 	for addition, want := range map[string][]string{
 		"  - {name: new, vips: [10.255.0.11/32], check: up, via: [kernel], order: [a]}\n": nil,
 
-		"kernel: {ospf: {bfd: {}}}\n":            {"The routers need", link + "add BFD"},
+		"kernel: {ospf: {bfd: {}}}\n":            {"OSPF needs these", link + "add BFD"},
 		"kernel: {ospf: {dead_interval: 40s}}\n": {"These must match", link + "change the settings of their OSPF link"},
 	} {
 		if diff := cmp.Diff(want, routerNotice(t, running, running+addition, routerconf.Huawei)); diff != "" {
@@ -139,12 +139,22 @@ func TestRouterNoticeCoversTheOSPFLink(t *testing.T) {
 func TestRouterNoticeCoversKernelRoutes(t *testing.T) {
 	running := strings.ReplaceAll(routedFile, "check: up}", "check: up, via: [kernel], order: [a]}")
 	want := []string{
-		"The routers need", "the routing daemon of a: permit 10.254.0.30/32",
+		"OSPF needs these", "the routing daemon of a: permit 10.254.0.30/32",
 		"Only after the", "the routing daemon of a: stop permitting 10.254.0.20/32", "The new configuration",
 	}
 	for _, vendor := range []string{routerconf.FRR, routerconf.BIRD, routerconf.Cisco} {
 		if diff := cmp.Diff(want, routerNotice(t, running, strings.ReplaceAll(running, "0.20/32", "0.30/32"), vendor)); diff != "" {
 			t.Errorf("%s: %s", vendor, diff)
+		}
+	}
+}
+
+func TestRouterNoticeLeavesASharedLANAlone(t *testing.T) {
+	one := strings.ReplaceAll(routedFile, "check: up}", "check: up, via: [kernel], order: [a]}")
+	two := strings.ReplaceAll(one, "order: [a]", "order: [a, b]")
+	for _, notice := range [][]string{routerNotice(t, one, two, routerconf.FRR), routerNotice(t, two, one, routerconf.FRR)} {
+		if !strings.Contains(strings.Join(notice, "\n"), "their OSPF link; the routers stay as they are") {
+			t.Errorf("got %q", notice)
 		}
 	}
 }

@@ -23,12 +23,16 @@ func printRouterChanges(p page, running, next *config.Config, vendor string) {
 		if slices.Equal(slices.Sorted(strings.Lines(before)), slices.Sorted(strings.Lines(after))) {
 			continue
 		}
-		printRouterOrder(p, routerconf.Compare(running, next, o))
+		printRouterOrder(p, routerconf.Compare(running, next, o), via)
 		if after != "" {
+			p.say("rhid config router --for %s --via %s prints the whole configuration. Give that command --current FILE, "+
+				"with what the router has now. After the rollout, its --removals prints what is left to delete.", o.For, via)
+		}
+		// OSPF's lines would be wrong, because rhid's file has neither the interfaces nor the area.
+		if after != "" && via == config.ViaBGP {
 			_, difference, _ := strings.Cut(udiff.Unified("before", "after", before, after), "+++ after\n")
-			p.say("rhid config router --for %s --via %s prints the whole configuration. These lines change:", o.For, via)
+			p.say("These lines change:")
 			fmt.Fprint(p, difference)
-			p.say("Add --current FILE, with what the router has now. After the rollout, --removals prints what is left to delete.")
 		}
 		fmt.Fprintln(p)
 	}
@@ -57,7 +61,7 @@ func routerText(cfg *config.Config, o routerconf.Options) string {
 	return text
 }
 
-func printRouterOrder(p page, c routerconf.Changes) {
+func printRouterOrder(p page, c routerconf.Changes, via string) {
 	list := func(heading string, items []string) {
 		if len(items) > 0 {
 			p.say("%s", heading)
@@ -66,7 +70,11 @@ func printRouterOrder(p page, c routerconf.Changes) {
 			fmt.Fprintln(p, "  "+singleLine(item))
 		}
 	}
-	list("The routers need a change first, unless they have it already; rhid cannot see that:", c.Before)
+	if via == config.ViaKernel {
+		list("OSPF needs these first; rhid cannot see whether you have done them:", c.Before)
+	} else {
+		list("The routers need a change first, unless they have it already; rhid cannot see that:", c.Before)
+	}
 	list("These must match on both sides, so routes may be lost from the first change until the second; "+
 		"drain one node at a time, and change it together with its routers:", c.Together)
 	list("Only after the rollout, because the nodes use these until then:", c.After)

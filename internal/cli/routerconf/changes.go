@@ -40,6 +40,7 @@ type demand struct {
 	features []string       // what the router must support for as long as the node uses it
 	limits   map[string]int // of prefixes, by family
 	agreed   string         // the settings that both sides must share, for comparison only
+	unless   string         // when a session can come or go without a change; it is appended to the item
 }
 
 // findDemand returns the demand of the same session, or nil.
@@ -54,7 +55,7 @@ func findDemand(all []*demand, like *demand) *demand {
 // compareNew notes what d needs beyond old, which is nil for a new session.
 func (c *Changes) compareNew(d, old *demand) {
 	if old == nil {
-		c.Before = append(c.Before, d.place+": add "+d.session)
+		c.Before = append(c.Before, d.place+": add "+d.session+d.unless)
 		return
 	}
 	for _, vip := range d.vips {
@@ -80,7 +81,7 @@ func (c *Changes) compareNew(d, old *demand) {
 // compareOld notes what the old demand d needed and next does not. next is nil for a session that ends.
 func (c *Changes) compareOld(d, next *demand) {
 	if next == nil {
-		c.After = append(c.After, d.place+": remove "+d.session)
+		c.After = append(c.After, d.place+": remove "+d.session+d.unless)
 		return
 	}
 	for _, p := range d.filter {
@@ -208,6 +209,9 @@ func linkDemand(h host) *demand {
 	}
 	for _, f := range h.families {
 		d.features = append(d.features, "OSPF for "+strings.Replace(f.name, "ip", "IP", 1))
+	}
+	if h.link.isBroadcast() {
+		d.unless = "; the routers stay as they are if other nodes use that LAN"
 	}
 	if h.link.BFD != nil {
 		d.features = append(d.features, "BFD")
