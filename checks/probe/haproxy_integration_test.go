@@ -269,6 +269,8 @@ func TestHAProxyFailureModes(t *testing.T) {
 				"answer: ...the statistics of HAProxy..."},
 			{"no socket", &haproxyOptions{haproxyAccess: haproxyAccess{Socket: socket + "x", Backend: "third"}}, none,
 				"refused: ...does not exist: HAProxy does not run..."},
+			{"nothing behind the socket's path", &haproxyOptions{haproxyAccess: haproxyAccess{Socket: t.TempDir(), Backend: "third"}}, none,
+				"refused: ...HAProxy does not run..."},
 			{"hung process, socket", at(haproxyOptions{haproxyAccess: haproxyAccess{Backend: "third"}}), while{limit, ha.hung},
 				"timeout: ...within 300ms..."},
 			{"hung process, page", page(haproxyOptions{haproxyAccess: haproxyAccess{Backend: "third"}}), while{8404, ha.hung},

@@ -99,6 +99,8 @@ func (r *haproxyReader) askSocket(ctx context.Context, command string) *session 
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		s.fail(checks.CauseRefused, "%s does not exist: HAProxy does not run, or has its socket elsewhere", r.Socket)
+	case errors.Is(err, syscall.ECONNREFUSED):
+		s.fail(checks.CauseRefused, "connection refused at %s: HAProxy does not run", r.Socket)
 	case errors.Is(err, fs.ErrPermission):
 		s.fail(checks.CauseInternal, "this process may not use %s: put its user into the group of the socket", r.Socket)
 	default:

@@ -13,12 +13,12 @@ func redundancyRows() []Row {
 				Title: "A node cannot serve",
 				Meaning: "The node is running, but for 3 s its health checks have failed or it has been unable to announce. The alarm is not " +
 					"raised during a drain, with a maintenance file, or in the node's first 10 s.",
-				Advice: "Repair the health check or the router session that the alarm names. Before planned work, drain the node.",
+				Advice: "Repair the checked server or the router session that the alarm names. Before planned work, drain the node.",
 			},
 			Chinese: Text{
 				Title:   "节点无法服务",
 				Meaning: "节点在线，但健康检查失败或无法发布路由已达 3 秒。排空期间、存在维护文件时以及节点启动后 10 秒内不触发。",
-				Advice:  "修复告警指出的检查或会话；计划内作业前先排空节点。",
+				Advice:  "修复告警指出的被检查服务器或路由器会话；计划内作业前先排空节点。",
 			},
 		},
 		{
@@ -351,13 +351,13 @@ func redundancyRows() []Row {
 			English: Text{
 				Title:   "A node has stepped down",
 				Meaning: "The node's attempt to serve every site has failed, so it has stepped down and is only a last resort.",
-				Advice: "`rhid explain` shows what failed. Check the node's firewall, its listener on the VIP, and the routers' ports and " +
+				Advice: "Check the node's firewall, its listener on the VIP, and the routers' ports and " +
 					"filters. Then run `rhid failback` for the service.",
 			},
 			Chinese: Text{
 				Title:   "节点已退位",
 				Meaning: "该节点未能服务所有站点，因此已退位，只作为最后的选择。",
-				Advice: "`rhid explain SERVICE` 会显示失败之处。检查其防火墙、VIP 上的监听，以及路由器的端口和过滤；" +
+				Advice: "检查其防火墙、VIP 上的监听，以及路由器的端口和过滤；" +
 					"然后执行 `rhid failback SERVICE`。",
 			},
 			Links: []string{"getting-started/failures.md#a-black-hole"},
@@ -520,13 +520,14 @@ func redundancyRows() []Row {
 				Title: "A router session is down",
 				Meaning: "A router session is down, or has flapped and is not stable yet. The alarm is also raised if the local FRR or BIRD " +
 					"is not running, has no OSPF adjacency, or is in a stub area.",
-				Advice: "Remove the cause that the alarm names. `rhid config router` prints the configuration that the router needs.",
+				Advice: "If the alarm says that FRR or BIRD is not running, start it on that host. " +
+					"Otherwise compare the router's configuration with that of `rhid config router`.",
 			},
 			Chinese: Text{
 				Title: "邻居会话断开",
 				Meaning: "与路由器的会话中断，或震荡后尚未稳定；也可能是本机的 FRR 或 BIRD 未运行、没有 OSPF 邻接关系，" +
 					"或位于末梢区域。",
-				Advice: "排除告警给出的原因。`rhid config router` 可输出路由器所需的配置。",
+				Advice: "若告警指出 FRR 或 BIRD 未运行，请在该主机上启动它；否则请对照 `rhid config router` 的输出检查路由器配置。",
 			},
 			Links: []string{"how-to/bgp.md#sessions", "how-to/ospf.md#read-back"},
 			Variants: []Variant{{

@@ -198,9 +198,9 @@ func failingClientVariants() []Variant {
 		{
 			Cause: CauseEveryFirewall, Grade: GradeProblem,
 			Command: "nft list ruleset # or iptables-save; on each node, admit the port that the alarm names",
-			English: "The service stays, because every standby drops its standby probe too. Run `nft list ruleset` or `iptables-save` " +
-				"on each host, and admit the port for the VIP in the hosts' firewall. If a new allow list is meant to drop these " +
-				"clients, admit the nodes' probes in it.",
+			English: "No move would help, so the service stays. Run `nft list ruleset` or `iptables-save` " +
+				"on each host, and admit the port for the VIP in the hosts' firewall. If the firewall is meant to drop these " +
+				"clients, open the port to the nodes' addresses instead.",
 			Chinese: "所有备节点也都丢弃备节点探测，因此服务不切换。请在每台主机上执行 `nft list ruleset` 或 `iptables-save`，" +
 				"并在主机防火墙中为 VIP 放行该端口。若新的白名单本就应丢弃这些客户端，请在其中放行各节点的探测。",
 		},

@@ -157,7 +157,7 @@ func TestStillServesParts(t *testing.T) {
 
 func TestStatusNotesOnlyAnUnusualRoleOfThisNode(t *testing.T) {
 	for role, note := range map[control.Role]string{
-		control.RoleStandby: "", control.RoleHeldDown: "this node is held down", control.RoleFailed: "it fails on this node",
+		control.RoleStandby: "", control.RoleHeldDown: "a1 is held down", control.RoleFailed: "a1 cannot serve it",
 	} {
 		atm := activeOn("b1", control.PathReached)
 		atm.Roles = map[string]control.Role{"a1": role}

@@ -19,7 +19,7 @@ func printAnswer(p page, e *control.Explanation, now time.Time) {
 	s := &e.Service
 	p.say("%s", describeState(s))
 	if why := describeChoice(e); why != "" {
-		p.say("Why: %s.", why)
+		p.say("Why there: %s.", why)
 	}
 	if s.Shift != nil {
 		p.say("shift: %s", shiftText(s.Shift))
@@ -48,7 +48,7 @@ func describeChoice(e *control.Explanation) string {
 	case role == control.RoleActive: // The others have their own lines if anything but the configuration makes them active.
 		return ""
 	case role == control.RoleFailed:
-		return "its main node, " + mainNode + ", has failed"
+		return "it has failed at its main node, " + mainNode
 	case role == control.RoleStandby:
 		return "its main node, " + mainNode + ", could serve it, but is not elected"
 	default:

@@ -32,7 +32,7 @@ func TestExplainStartsWithTheAnswer(t *testing.T) {
 	add("a2", 1, control.RoleHeldDown, services.CodeFailback, "check one is up; ready after 1m; b1 is active")
 	add("a1", 0, control.RoleFailed, services.CodeSteppedDown, "port 80 was unreachable; check one is up; b1 is active")
 	const want = `atm is up; b1 is active
-Why: its main node, a1, has failed.
+Why there: it has failed at its main node, a1.
 ALARM stepped-down atm@a1 [warning]: port 80 was unreachable
   Advice: Open it.
 Evidence from a, b: the route leads to b1

@@ -57,7 +57,7 @@ func nextAttemptText(s *control.Service, now time.Time) string {
 	case len(steps) > 0:
 		return stepText(&steps[0]) + " once the routes have settled"
 	case s.Paths.Has(control.PathUnreachable):
-		return "no attempt is left that would not interrupt working clients; after the repair, run rhid failback"
+		return "rhid tries no further node; after the repair, run rhid failback"
 	case failed:
 		return "the probes will show whether the last attempt works"
 	default:

@@ -21,7 +21,7 @@ func TestNextAttemptText(t *testing.T) {
 		"b1 future-step in 0s, unless the service recovers":    {Recovery: []control.Attempt{step("b1", "future-step", -time.Second)}},
 		"a2 gives up its attempt once the routes have settled": {Recovery: []control.Attempt{failed, {Node: "a2", Next: "step-down"}}},
 		"the probes will show whether the last attempt works":  {Recovery: []control.Attempt{failed}},
-		"no attempt is left that would not interrupt working clients; after the repair, run rhid failback": {
+		"rhid tries no further node; after the repair, run rhid failback": {
 			Recovery: []control.Attempt{failed}, Paths: dark,
 		},
 		"a node that has stepped down is not tried again while the service works; after the repair, run rhid failback": {

@@ -259,17 +259,17 @@ func serviceRow(p page, s *control.Status, svc *control.Service) []string {
 	case s.Shadow != nil:
 		return append(row, roleHere(svc, s.Node), svc.Summary)
 	default:
-		return append(row, cmp.Or(svc.Summary, describeUnusualRole(svc.Roles[s.Node])))
+		return append(row, cmp.Or(svc.Summary, describeUnusualRole(s.Node, svc.Roles[s.Node])))
 	}
 }
 
 // describeUnusualRole returns a note on this node's role, or "" if it is active or a standby.
-func describeUnusualRole(role control.Role) string {
+func describeUnusualRole(node string, role control.Role) string {
 	switch role {
 	case control.RoleFailed:
-		return "it fails on this node"
+		return node + " cannot serve it"
 	case control.RoleDrained, control.RoleHeldDown, control.RoleHandingOver:
-		return "this node is " + string(role)
+		return node + " is " + string(role)
 	case control.RoleActive, control.RoleStandby:
 	}
 	return ""

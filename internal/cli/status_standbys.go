@@ -13,6 +13,9 @@ func printStandbys(p page, all []control.Service, list bool) {
 	counts := map[control.ReadinessState]int{}
 	for i := range all {
 		for _, r := range all[i].Readiness {
+			if r.State == control.StandbyReady && all[i].Roles[r.Node] == control.RoleFailed {
+				continue // Its ports are open, but it could not take over.
+			}
 			counts[r.State]++
 			rows = append(rows, []string{all[i].Name, r.Node, string(r.State), r.Detail})
 		}

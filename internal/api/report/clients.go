@@ -38,7 +38,7 @@ func clientAlarms(r *Service, w *delivery.Witness, all []delivery.Witness) (alar
 			a = r.Alarm(a.Code, r.ClientsSince, fmt.Sprintf(format, a.Detail))
 			a.InvolvedNodes = slices.Sorted(slices.Values(append(others, w.Name)))
 		} else if standbys := droppingStandbys(r, w, all); standbys != nil && mayBeFirewall {
-			a.Detail += "; it stays there, because the hosts' firewall also drops the standby probe at " + strings.Join(standbys, ", ")
+			a.Detail += "; the hosts' firewall also drops the standby probe at " + strings.Join(standbys, ", ")
 			a.InvolvedNodes = standbys
 			cause = alarm.CauseEveryFirewall
 		}

@@ -111,17 +111,25 @@ func (s *Snapshot) probeAlarms(r *Service) []control.Alarm {
 
 // probeAlarm returns an alarm that names the nodes whose probes match after its detail, or none if there are no such nodes.
 func (s *Snapshot) probeAlarm(r *Service, code string, since time.Time, detail string, matches func(cluster.Path) bool) []control.Alarm {
-	var found []string
+	var targets []string
+	nodes := map[string][]string{}
 	for n := range s.liveNodes {
 		paths := n.Service(r.Model.Name).Paths
 		if at := slices.IndexFunc(paths, matches); at >= 0 {
-			found = append(found, describeTarget(paths[at])+" from "+n.Name)
+			target := describeTarget(paths[at])
+			if nodes[target] == nil {
+				targets = append(targets, target)
+			}
+			nodes[target] = append(nodes[target], n.Name)
 		}
 	}
-	if found == nil {
+	if targets == nil {
 		return nil
 	}
-	return []control.Alarm{r.Alarm(code, since, detail+strings.Join(found, ", "))}
+	for i, target := range targets {
+		targets[i] = target + " from " + strings.Join(nodes[target], ", ")
+	}
+	return []control.Alarm{r.Alarm(code, since, detail+strings.Join(targets, "; "))}
 }
 
 // filterAlarm returns probes-filtered like probeAlarm, and adds which of the matching probes are dropped.

@@ -40,7 +40,7 @@ var whyUntested = map[cluster.StandbyFinding]string{
 	BindsLater:  "the server binds each address of the host, and may bind the VIP when it appears",
 	Unavailable: "the node cannot install its rules or read its sockets; its log says why",
 
-	cluster.StandbyDrops:      "its firewall drops the standby probe, but the active node has not been shown to accept one",
+	cluster.StandbyDrops:      "its firewall drops the standby probe, but so may that of the active node",
 	cluster.StandbyNoListener: "nothing listens on the port, but that has not been shown to differ from the active node",
 }
 
