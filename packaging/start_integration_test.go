@@ -108,7 +108,7 @@ func (r *reader) read(page string) string {
 		case kind == "diff fragment":
 			r.hosts["lb-bj-1"].patch(text)
 		case kind == "sh" && scriptName.MatchString(text):
-			writeFile(r.t, r.hosts["lb-bj-1"].file(scriptName.FindStringSubmatch(text)[1]), text, 0o755)
+			writeFile(r.t, r.hosts["lb-bj-1"].file(scriptName.FindStringSubmatch(text)[1]), text, 0o644)
 		case kind == "console":
 			b = "console\n" + r.console(text)
 		}
