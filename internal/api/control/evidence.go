@@ -34,6 +34,9 @@ type Evidence struct {
 	Cause  alarm.Cause  `json:"cause,omitempty"` // the fault that a failure points to; the alarm has the advice for it
 	Nodes  []string     `json:"nodes,omitempty"` // at which the clients are served or fail; if unverified, those that the route leads to
 	Detail string       `json:"detail"`          // the basis as a sentence
+
+	// Incomplete means that a success is not shown for all of the site's clients, so it does not verify their path.
+	Incomplete bool `json:"-"`
 }
 
 // Fails reports that some or all of the site's clients fail at the port.

@@ -133,7 +133,10 @@ func TestActiveNodesVerifyOnlyEachOther(t *testing.T) {
 		"neither is tested":           {nodes{active("a1", cluster.Alive, ""), active("a2", cluster.Alive, "")}, 0, false},
 		"one is tested":               {nodes{active("a1", cluster.Alive, ""), active("a2", cluster.Alive, verified)}, 0, true},
 		"the second draws no traffic": {nodes{active("a1", cluster.Alive, ""), active("a2", cluster.Alive, verified)}, 100, true},
-		"the second is unheard":       {nodes{active("a1", cluster.Alive, verified), active("a2", cluster.Dead, verified)}, 0, false},
+		"one loses its probes": {
+			nodes{active("a1", cluster.Alive, cluster.ServiceLost), active("a2", cluster.Alive, verified)}, 0, false,
+		},
+		"the second is unheard": {nodes{active("a1", cluster.Alive, verified), active("a2", cluster.Dead, verified)}, 0, false},
 	} {
 		s := Snapshot{View: &cluster.View{Nodes: tt.nodes}}
 		if got := verifiedPaths(&s, atm("2", tt.metricStep), vip, 443)[0].ServiceVerified; got != tt.want {

@@ -57,7 +57,7 @@ func MarkVerified(paths control.Paths, evidence []control.Evidence) {
 	for i := range evidence {
 		if e := &evidence[i]; !e.UDP {
 			others, known := connects[route{e.VIP, e.Site}]
-			connects[route{e.VIP, e.Site}] = e.Basis == control.BasisServiceProbe && (others || !known)
+			connects[route{e.VIP, e.Site}] = e.Basis == control.BasisServiceProbe && !e.Incomplete && (others || !known)
 		}
 	}
 	for i := range paths {

@@ -137,12 +137,23 @@ func (v *siteView) judge(p port) control.Evidence {
 		return control.Evidence{State: DownIf(success.Nodes == nil), Basis: control.BasisProbesLost}
 	}
 	if success.Nodes != nil {
+		success.Incomplete = v.mayFailElsewhere(p)
 		return success
 	}
 	if failure := v.silentFailure(p); failure.State != "" {
 		return failure
 	}
 	return control.Evidence{State: control.StateUnverified, Basis: v.missingEvidence(p), Nodes: v.path.Nodes}
+}
+
+// mayFailElsewhere reports that some of the site's clients may fail at a port although others succeed, as with ECMP:
+// a node of the site is losing its service probes, or the clients may arrive at a node that is untested or has failed.
+func (v *siteView) mayFailElsewhere(p port) bool {
+	isLost := func(_ *Witness, probes *cluster.Path) bool {
+		return probes.Service == cluster.ServiceLost && !probes.Accepts(p.number)
+	}
+	isDoubtful := func(w *Witness) bool { return w.State.Unprobed || w.hasFailed() }
+	return v.anyProbes(p, isLost) || slices.ContainsFunc(v.servers, isDoubtful)
 }
 
 // DownIf returns the state of something whose clients fail: down if all of them do, and degraded otherwise.

@@ -196,7 +196,8 @@ func (e *engines) Status(h *Host, service string) Status {
 		return Status{}
 	}
 	status := NewStatus(h.Name, &s.Plan, s.State.Fitness, n.state.Services[service].Handover)
-	status.Verified = isVerified(delivery.Gather(s.Model, n.view.Nodes), !s.Unreachable.IsZero())
+	trustsPeers := n.view.Certainty != cluster.Settling // as in report.Snapshot.Assess
+	status.Verified = trustsPeers && isVerified(delivery.Gather(s.Model, n.view.Nodes), !s.Unreachable.IsZero())
 	return status
 }
 
