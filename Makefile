@@ -43,7 +43,7 @@ VULN = $(GO) tool -modfile=tools/vuln/go.mod govulncheck
 # packages_with PATTERN FILES lists the packages that have a matching line in a matching file.
 packages_with = $(shell grep -rlE --include='$(2)' --exclude-dir=.git '$(1)' . 2>/dev/null | xargs -r -n1 dirname | sort -u)
 
-.PHONY: test test-all unit slow race matrix seeds mutate smoke core-labs integration compat interop test-kernels measure soak
+.PHONY: test test-all unit slow race matrix seeds mutate smoke core-labs integration compat interop test-kernels test-containerlab measure soak
 .PHONY: build install lint fmt fuzz bench demo lab package packages release vuln clean help check-root check-modules check-way
 
 help: ## list the targets
@@ -119,6 +119,9 @@ interop: build check-root ## FRR and BIRD of Debian 11, 12 and 13, as a table; I
 
 test-kernels: build check-root ## core labs under Debian's 5.10, 6.1 and 6.12 in QEMU, and arm64; KERNELS='6.1' (needs root)
 	@RHID_BIN='$(abspath $(BIN))/rhid' scripts/test-kernels.sh '$(INTEROP_CACHE)' $(KERNELS)
+
+test-containerlab: build check-root ## deploy the reference lab with containerlab in QEMU, and drain a node; VARIANT=bgp (needs root)
+	@RHID_BIN='$(abspath $(BIN))/rhid' scripts/test-containerlab.sh '$(INTEROP_CACHE)' $(VARIANT)
 
 # A quiet machine, please: nothing else may run beside it.
 measure: build check-root ## figures of real routers, as tables; RHID_RUNS=N, RHID_FULL=1 for long forms

@@ -4,6 +4,7 @@
 # KERNEL is a directory with an unpacked Debian kernel and busybox-static, for amd64 or arm64. The guest
 # sees ROOT through a throwaway layer, has no network device, and gets the variables RHID_*.
 # Its clock counts instructions: a busy host fires no timer in it, and times mean nothing.
+# VM_MEMORY is its memory in MiB, and VM_TIMEOUT limits the run.
 set -euo pipefail
 kernel=$(realpath "$1") root=$(realpath "$2")
 shift 2
@@ -70,7 +71,7 @@ share root "$root" ,readonly=on
 share modules "$kernel/lib/modules/" ,readonly=on
 share job "$work/job"
 timeout --foreground "${VM_TIMEOUT:-60m}" "${qemu[@]}" -nodefaults -nic none -display none -no-reboot -serial "file:$work/console" \
-	-accel tcg -icount shift=0,sleep=on -smp 1 -m 2048 -kernel "$kernel/boot/vmlinuz-$release" -initrd "$work/initrd" \
+	-accel tcg -icount shift=0,sleep=on -smp 1 -m "${VM_MEMORY:-2048}" -kernel "$kernel/boot/vmlinuz-$release" -initrd "$work/initrd" \
 	-append "console=$console quiet panic=-1 mitigations=off cryptomgr.notests random.trust_cpu=on tsc=reliable no_timer_check" </dev/null || true
 
 cat "$work/job/output" 2>/dev/null || true
