@@ -99,9 +99,10 @@ func TestDoctorFindsTheStandbysFaults(t *testing.T) {
 		{"an IPv6 rule", "ip -6 rule add from fd00:255::/64 prohibit", "ip -6 rule del prohibit", problem, "return-route"},
 		{"a VIP in a subnet", "ip address add 10.255.0.2/24 dev eth1", "ip address del 10.255.0.2/24 dev eth1", warning, "vip-in-subnet"},
 		{"a published port", publishPort, "nft delete table ip docker", problem, "translated-vip"},
-		{"IPv6_rpfilter", strictIPv6, "nft delete table inet firewalld", problem, "reverse-path"},
 		{"a closed output chain", closeOutput, "", problem, control.AlarmForwarding},
 		{"a closed tunnel", "nft delete table inet filter; " + closeTunnel, "", problem, control.AlarmForwarding},
+		// The tunnel's periodic self-test may report this fault too, and later, so no other forwarding fault must follow it.
+		{"IPv6_rpfilter", strictIPv6, "nft delete table inet firewalld", problem, "reverse-path"},
 	} {
 		f.findAndRepair(p, p.lb1)
 	}
