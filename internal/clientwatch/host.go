@@ -71,9 +71,8 @@ func (h *host) searchConnections(vips []*vip) {
 }
 
 // countEstablished counts the connections of the VIPs whose watch has just begun, and how many of them were busy.
-// That tells an unusual silence from a port's usual quiet. A watch begins about half a second after a loss.
+// That tells an unusual silence from a port's usual quiet.
 func (h *host) countEstablished(vips []*vip) {
-	const recently = 1500 * time.Millisecond
 	vips = slices.DeleteFunc(slices.Clone(vips), func(v *vip) bool { return !v.fresh || !v.connections })
 	if len(vips) == 0 {
 		return
@@ -90,7 +89,7 @@ func (h *host) countEstablished(vips []*vip) {
 			port = v.listed(port)
 			count := v.before[port]
 			count.All++
-			if s.SinceReceived < recently {
+			if v.wasBusy(s.SinceReceived) {
 				count.Active++
 			}
 			v.before[port] = count
@@ -101,6 +100,13 @@ func (h *host) countEstablished(vips []*vip) {
 	if err != nil {
 		h.log.Debug("cannot tell how busy the VIPs' connections were", "error", err)
 	}
+}
+
+// wasBusy reports whether a connection that has been silent for this long was in use shortly before the watch began, which is
+// about half a second after a loss. The time since then does not count, because a busy host is slow to open the capture.
+func (v *vip) wasBusy(silence time.Duration) bool {
+	const shortlyBefore = 1400 * time.Millisecond
+	return silence-time.Since(v.began) < shortlyBefore
 }
 
 // renewDirect repeats markDirect now and then, because a look outlasts changes of IPVS and of the routes back to the clients.

@@ -159,6 +159,7 @@ type vip struct {
 	mode   Mode
 	ports  map[Port]*PortReport // the counts for the next report, of each listed port and of Port{}
 	fresh  bool                 // not yet reported
+	began  time.Time
 
 	answersDue []uint16           // see Request.AnswersDue
 	listeners  *hostnet.Listeners // of the whole host, as its ports last reported them
@@ -181,7 +182,7 @@ type vip struct {
 
 func newVIP(prefix netip.Prefix, request Request, now time.Time) *vip {
 	v := &vip{
-		prefix: prefix, mode: request.Mode, ports: map[Port]*PortReport{{}: {}}, fresh: true, gaplessSince: now,
+		prefix: prefix, mode: request.Mode, ports: map[Port]*PortReport{{}: {}}, fresh: true, began: now, gaplessSince: now,
 		answersDue: request.AnswersDue, listeners: &hostnet.Listeners{}, served: map[Port]bool{},
 	}
 	for _, port := range request.Ports {
