@@ -150,6 +150,10 @@ func buildPackages(t *testing.T, target string) (dist string) {
 	t.Helper()
 	dir := t.TempDir()
 	dist = filepath.Join(dir, "dist")
+	if prebuilt := os.Getenv("RHID_PACKAGES"); prebuilt != "" && target == "package" { // scripts/run-tier.sh builds them once.
+		output(t, "cp", "-r", prebuilt, dist)
+		return dist
+	}
 	cmd := exec.Command("make", "--no-print-directory", target,
 		"VERSION=v"+testVersion, "PKG_VERSION="+testVersion, "BIN="+filepath.Join(dir, "bin"), "DIST="+dist)
 	cmd.Dir = ".."
