@@ -46,7 +46,8 @@ start_daemon() {
 }
 
 start_node() {
-	nft -f "$files/$variant/nftables.conf"
+	install -m 644 "$files/$variant/nftables.conf" /etc/
+	nft -f /etc/nftables.conf
 	if [ "$variant" = ospf ]; then
 		start_frr "$generated/host-$name.conf"
 	fi
