@@ -151,7 +151,7 @@ func buildPackages(t *testing.T, target string) (dist string) {
 	dir := t.TempDir()
 	dist = filepath.Join(dir, "dist")
 	if prebuilt := os.Getenv("RHID_PACKAGES"); prebuilt != "" && target == "package" { // scripts/run-tier.sh builds them once.
-		output(t, "cp", "-r", prebuilt, dist)
+		output(t, "cp", "-r", filepath.Join(prebuilt, "bin"), filepath.Join(prebuilt, "dist"), dir)
 		return dist
 	}
 	cmd := exec.Command("make", "--no-print-directory", target,

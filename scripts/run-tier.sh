@@ -62,12 +62,12 @@ compat) scripts/build-release.sh >/dev/null ;;
 together | measure) scripts/build-release.sh --all >/dev/null ;;
 esac
 if [[ " ${pkgs[*]} " == *' ./packaging '* ]]; then # its tests find the builds in the cache
-	export RHID_PACKAGES=$PWD/bin/prebuilt/packages
-	rm -rf "$RHID_PACKAGES"
+	export RHID_PACKAGES=$PWD/bin/prebuilt
+	rm -rf "$RHID_PACKAGES/dist"
 	version=$(sed -n 's/.*testVersion *= "\(.*\)".*/\1/p' packaging/*_test.go)
-	build=("${MAKE:-make}" --no-print-directory "VERSION=v$version" "PKG_VERSION=$version" BIN=bin/prebuilt)
-	"${build[@]}" package "DIST=$RHID_PACKAGES" >/dev/null
-	! grep -qx TestPackages <<<"$tests" || "${build[@]}" packages DIST=bin/prebuilt >/dev/null
+	build=("${MAKE:-make}" --no-print-directory "VERSION=v$version" "PKG_VERSION=$version" BIN=bin/prebuilt/bin)
+	"${build[@]}" package DIST=bin/prebuilt/dist >/dev/null
+	! grep -qx TestPackages <<<"$tests" || "${build[@]}" packages DIST=bin/prebuilt/all >/dev/null
 	! grep -qx TestSignedRelease <<<"$tests" || "${GO:-go}" tool -modfile=tools/sbom/go.mod -n cyclonedx-gomod >/dev/null
 	! grep -qx TestMakeVuln <<<"$tests" || "${GO:-go}" tool -modfile=tools/vuln/go.mod -n govulncheck >/dev/null
 fi
