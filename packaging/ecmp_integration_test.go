@@ -27,6 +27,8 @@ func TestActiveActiveSection(t *testing.T) {
 	r := &reader{t: t, lab: l, hosts: bootWithSSH(t, l, deb, "lb-1", "lb-2", "lb-3"), update: *update}
 	for _, h := range r.hosts {
 		h.run("apt install /root/rhid_*.deb")
+		writeFile(t, h.file("/etc/haproxy/haproxy.cfg"), text(t, ".", "testdata/start/haproxy.cfg"), 0o644)
+		h.startHAProxy()
 	}
 	writeFile(t, r.hosts["lb-1"].file("/root/rhid.yaml"), config, 0o644)
 	r.console(`lb-1# umask 077; rhid keys generate > gossip.keys

@@ -10,14 +10,11 @@ topology:
       net.ipv4.conf.all.arp_announce: 2
   nodes:
     lb-1:
-      binds: [start/haproxy.cfg:/etc/haproxy/haproxy.cfg:ro]
-      exec: [ip addr add 10.1.0.11/24 dev eth1, ip route add default via 10.1.0.1, haproxy -D -f /etc/haproxy/haproxy.cfg]
+      exec: [ip addr add 10.1.0.11/24 dev eth1, ip route add default via 10.1.0.1]
     lb-2:
-      binds: [start/haproxy.cfg:/etc/haproxy/haproxy.cfg:ro]
-      exec: [ip addr add 10.1.0.12/24 dev eth1, ip route add default via 10.1.0.1, haproxy -D -f /etc/haproxy/haproxy.cfg]
+      exec: [ip addr add 10.1.0.12/24 dev eth1, ip route add default via 10.1.0.1]
     lb-3:
-      binds: [start/haproxy.cfg:/etc/haproxy/haproxy.cfg:ro]
-      exec: [ip addr add 10.1.0.13/24 dev eth1, ip route add default via 10.1.0.1, haproxy -D -f /etc/haproxy/haproxy.cfg]
+      exec: [ip addr add 10.1.0.13/24 dev eth1, ip route add default via 10.1.0.1]
     client:
       exec: [ip addr add 10.3.0.2/24 dev eth1, ip route add default via 10.3.0.1]
     router:
