@@ -22,8 +22,8 @@ const (
 	maxUDPPorts          = 16
 )
 
-// maxSnap is the most that the filter copies: an ICMPv6 error, up to the ports that it quotes.
-const maxSnap = 2*capture.IPv6Header + capture.ICMPHeader + 4
+// maxSnap is the most that the filter copies: a TCP header with its options, or an ICMPv6 error up to the ports that it quotes.
+const maxSnap = capture.IPv6Header + max(capture.MaxTCPHeader, capture.ICMPHeader+capture.IPv6Header+4)
 
 // The filter's scratch memory.
 const (
@@ -273,7 +273,7 @@ func (f *filter) transport() capture.Pattern {
 	opens.Must(bpf.JumpBitsSet, capture.SYN|capture.RST, bpf.LoadIndirect{Off: 13, Size: 1})
 	other.Must(bpf.JumpNotEqual, unix.IPPROTO_TCP, load(memProtocol))
 	other.Must(bpf.JumpNotEqual, unix.IPPROTO_UDP)
-	tcp := slices.Concat(snap(capture.TCPHeader), opens.Then(set(memPhase, uint32(opening))...))
+	tcp := slices.Concat(snapTCPHeader(), opens.Then(set(memPhase, uint32(opening))...))
 	udp := capture.Pattern{load(memPort), bpf.ALUOpConstant{Op: bpf.ALUOpOr, Val: portWord(Port{UDP: true})}, store(memPort)}
 	udp = append(udp, equals(0, load(memReply)).Then(set(memPhase, uint32(opening))...)...)
 	if f.noPathProbes {
@@ -291,6 +291,18 @@ func (f *filter) transport() capture.Pattern {
 			load(memClient), bpf.ALUOpConstant{Op: bpf.ALUOpXor, Val: f.salt}, multiply,
 			bpf.LoadScratch{Dst: bpf.RegX, N: memHash}, bpf.ALUOpX{Op: bpf.ALUOpAdd}, multiply, store(memHash),
 		})
+}
+
+// snapTCPHeader has the filter copy a segment up to the end of its options, and none of its data.
+func snapTCPHeader() capture.Pattern {
+	const dataOffsetAt = 12 // The upper half of this byte is the header's size in words of four bytes.
+	return capture.Pattern{
+		bpf.LoadIndirect{Off: dataOffsetAt, Size: 1},
+		bpf.ALUOpConstant{Op: bpf.ALUOpShiftRight, Val: 4},
+		bpf.ALUOpConstant{Op: bpf.ALUOpMul, Val: 4},
+		bpf.ALUOpX{Op: bpf.ALUOpAdd},
+		store(memSnap),
+	}
 }
 
 // pathProbeHeader returns a test for a datagram with the size and the first bytes of a path probe. The filter copies the

@@ -28,8 +28,9 @@ func encode(p capture.Packet) []byte {
 	payload := p.Data
 	switch p.Protocol {
 	case unix.IPPROTO_TCP:
-		header := be.AppendUint16(append(be.AppendUint32(be.AppendUint32(ports, p.Seq), p.Ack), 5<<4, p.Flags), p.Window)
-		payload = slices.Concat(header, make([]byte, 4+p.Length))
+		words := byte((capture.TCPHeader + p.OptionsLength) / 4)
+		header := be.AppendUint16(append(be.AppendUint32(be.AppendUint32(ports, p.Seq), p.Ack), words<<4, p.Flags), p.Window)
+		payload = slices.Concat(header, make([]byte, 4+p.OptionsLength), make([]byte, p.Length))
 	case unix.IPPROTO_UDP:
 		payload = slices.Concat(be.AppendUint16(ports, uint16(capture.UDPHeader+p.Length)), make([]byte, 2+p.Length))
 		copy(payload[capture.UDPHeader:], p.Data)
@@ -139,6 +140,8 @@ func TestFilterCopiesHeadersOfWatchedVIPs(t *testing.T) {
 	}
 	request := packet(unix.IPPROTO_TCP, "10.0.0.2:4000", "192.0.2.1:80")
 	reply := packet(unix.IPPROTO_TCP, "192.0.2.1:80", "10.0.0.2:4000")
+	withOptions := reply
+	withOptions.OptionsLength = 24
 	rejection := packet(unix.IPPROTO_ICMP, "10.0.0.1:0", "10.0.0.2:0")
 	rejection.Data[0] = capture.Unreachable4
 	datagram := packet(unix.IPPROTO_UDP, "10.0.0.2:61000", "192.0.2.1:7847")
@@ -152,6 +155,7 @@ func TestFilterCopiesHeadersOfWatchedVIPs(t *testing.T) {
 	}{
 		"request":               {arriving, request, 40},
 		"reply":                 {leaving, reply, 40},
+		"reply with options":    {leaving, withOptions, 64},
 		"forwarded request":     {leaving, request, 0},
 		"tunnelled request":     {link{unix.ARPHRD_ETHER, 9, unix.PACKET_OUTGOING}, request, 40},
 		"for another host":      {link{unix.ARPHRD_ETHER, 2, unix.PACKET_OTHERHOST}, request, 0},

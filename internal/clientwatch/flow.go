@@ -287,6 +287,7 @@ func (f *flow) serverReset(p *capture.Packet) {
 
 // serverSegment handles a segment from the server that is neither a SYN nor a reset.
 func (f *flow) serverSegment(p *capture.Packet, now time.Time) {
+	stalledBeforeWatch := f.revealsEarlierStall(p)
 	f.repeatedAt = time.Time{}
 	f.dataAt = time.Time{}
 	if p.Window == 0 {
@@ -312,7 +313,16 @@ func (f *flow) serverSegment(p *capture.Packet, now time.Time) {
 		f.unanswered = false
 		f.waitingSince = time.Time{}
 	}
+	f.stalled = f.stalled || stalledBeforeWatch
 	f.closed = f.closed || p.Flags&capture.FIN != 0
+}
+
+// revealsEarlierStall reports whether a server's segment shows that the client has just repeated data from before the
+// watch. Such a client has already backed off, so waiting for its next retransmission would double its outage.
+func (f *flow) revealsEarlierStall(p *capture.Packet) bool {
+	neverSeenToWork := !f.sawSYN && f.workedAt.IsZero()
+	answersData := !f.dataAt.IsZero()
+	return p.DuplicateSACK && p.Window > 0 && answersData && neverSeenToWork
 }
 
 func (f *flow) serverData(p *capture.Packet, now time.Time) {

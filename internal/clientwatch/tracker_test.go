@@ -71,8 +71,8 @@ func (r *replay) deliver(at time.Time, client netip.AddrPort, port Port, locally
 }
 
 // play runs steps of the form "milliseconds direction flags seq ack length". The direction is > to the server, < to
-// the client, ~ into the tunnel, or ^ out of it. The flag Z is a zero window, and P the mark of a probe. A time alone lets it pass.
-// In place of a direction, "delivered" and "translated" say what the host does with the last datagram.
+// the client, ~ into the tunnel, or ^ out of it. The flag Z is a zero window, D a duplicate SACK, and P the mark of a probe.
+// A time alone lets it pass. In place of a direction, "delivered" and "translated" say what the host does with the last datagram.
 func (r *replay) play(client netip.AddrPort, port Port, script string) {
 	for step := range strings.SplitSeq(script, ";") {
 		var ms int
@@ -80,6 +80,7 @@ func (r *replay) play(client netip.AddrPort, port Port, script string) {
 		p := capture.Packet{Window: 1000}
 		_, _ = fmt.Sscan(step, &ms, &arrow, &flags, &p.Seq, &p.Ack, &p.Length) // the later fields are optional
 		at := epoch.Add(time.Duration(ms) * time.Millisecond)
+		p.DuplicateSACK = strings.Contains(flags, "D")
 		for _, flag := range flags {
 			p.Flags |= map[rune]byte{'S': capture.SYN, 'A': capture.ACK, 'R': capture.RST, 'F': capture.FIN}[flag]
 			if window, ok := map[rune]uint16{'Z': 0, 'P': 7847}[flag]; ok {
@@ -203,6 +204,14 @@ func TestTracker(t *testing.T) {
 			want: PortReport{Stalled: 1, Unacknowledged: 1, Unanswered: 1, Ignored: true},
 		},
 		{name: "answer lost", script: "0 > A 100 500 9; 1 < A 500 109; 200 > A 100 500 9; 201 < A 500 109; 300", want: PortReport{Stalled: 1}},
+		{name: "answer lost before the watch", script: "0 > A 100 500 9; 1 < AD 520 109; 9 < A 500 109 20; 300", want: PortReport{Stalled: 1}},
+		{name: "and the server repeats first", script: "0 < A 500 109 20; 5 > A 100 500 9; 6 < AD 520 109; 300", want: PortReport{Stalled: 1}},
+		{
+			name: "and then it arrives", script: "0 > A 100 500 9; 1 < AD 520 109; 9 < A 500 109 20; 10 > A 109 520; 300",
+			want: PortReport{Working: 1},
+		},
+		{name: "keepalive is a duplicate", script: "0 > A 99 500 1; 1 < AD 500 100; 300"},
+		{name: "network duplicates", script: exchange + "10 > A 110 520 9; 11 > A 110 520 9; 12 < AD 520 119; 300", want: PortReport{Working: 1}},
 		{name: "answer not yet overdue", script: "99 > A 100 500 9; 299 > A 100 500 9; 300", want: PortReport{Stalled: 1}},
 		{
 			name:   "window probes",

@@ -116,6 +116,27 @@ func TestVerdicts(t *testing.T) {
 	}
 }
 
+func TestTerminalsThatBackedOffBeforeTheWatch(t *testing.T) {
+	unanswered := counts{Unanswered: 6, Listener: clientwatch.Listens}
+	for name, tt := range map[string]struct {
+		periods []period
+		stalled int
+		want    cluster.ClientVerdict
+	}{
+		"their data is ignored":       {[]period{{time.Second, unanswered}}, 6, cluster.ClientsFailing},
+		"only for a moment":           {[]period{{once, unanswered}}, 6, cluster.ClientsUnknown},
+		"one stray segment":           {[]period{{time.Second, counts{Unanswered: 1, Listener: clientwatch.Listens}}}, 0, cluster.ClientsUnknown},
+		"replies may bypass the host": {[]period{{time.Second, counts{Unanswered: 6}}}, 0, cluster.ClientsUnknown},
+		"a terminal has worked":       {[]period{{once, counts{Working: 1}}, {time.Second, unanswered}}, 0, cluster.ClientsUnknown},
+	} {
+		w, clock := watched(service, clientwatch.Port{Number: 8583}, true, tt.periods...)
+		got := w.evidence(Loss{VIP: address, Ports: []uint16{8583}}, clock.Now)[0]
+		if got.Verdict != tt.want || got.Stalled != tt.stalled {
+			t.Errorf("%s: %s (%s), want %s with %d stalled connections", name, got.Verdict, got, tt.want, tt.stalled)
+		}
+	}
+}
+
 func TestUnlistedPortMayIgnoreAClient(t *testing.T) {
 	w, clock := watched(&config.Service{VIPs: service.VIPs}, clientwatch.Port{}, true, period{once, counts{Failed: 1, Ignored: true}})
 	if got := w.evidence(Loss{VIP: address}, clock.Now)[0]; got.Verdict != cluster.ClientsUnknown {

@@ -175,12 +175,20 @@ func (f *portFacts) recordConnections(r clientwatch.PortReport, isConclusive boo
 		f.forgetStalls()
 		return
 	}
-	if r.Stalled > 0 || processHangs {
+	hostIgnores := processHangs || f.isIgnoredSinceBeforeWatch(r)
+	if r.Stalled > 0 || hostIgnores {
 		f.stalledConnections.add(now, isConclusive && r.Stalled > 0)
 	}
-	if r.Unacknowledged > 0 || processHangs {
+	if r.Unacknowledged > 0 || hostIgnores {
 		f.ignoredConnections.add(now, isConclusive && r.Unacknowledged > 0)
 	}
+}
+
+// isIgnoredSinceBeforeWatch reports that a socket's port leaves the data of several connections unacknowledged, and that nothing
+// has worked there in this watch. Their clients may have backed off already, so that a second retransmission is seconds away.
+func (f *portFacts) isIgnoredSinceBeforeWatch(r clientwatch.PortReport) bool {
+	nothingHasWorked := f.workedAt.IsZero() && f.completedAt.IsZero()
+	return r.Unanswered > 1 && r.Listener == clientwatch.Listens && nothingHasWorked
 }
 
 func (f *portFacts) forgetFailedAttempts() { f.failedAttempts = failures{} }

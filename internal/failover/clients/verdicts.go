@@ -154,7 +154,7 @@ func (p *port) describe(e *cluster.ClientEvidence) {
 	e.Stalled = p.seen.latest.Stalled
 	e.SomeFailed = p.seen.streams.total.failed > 0
 	if p.seen.stalledConnections.hasBegun() {
-		e.Stalled += p.seen.latest.Waiting
+		e.Stalled = max(p.seen.latest.Stalled+p.seen.latest.Waiting, p.seen.latest.Unanswered)
 	}
 	for _, a := range p.seen.recent {
 		e.Attempts += a.all

@@ -46,7 +46,8 @@ type Packet struct {
 	Length   uint32 // payload length of TCP or UDP, or of IP for other protocols, even if the capture was truncated
 	Data     []byte // the captured part of that payload
 
-	OptionsLength int // of the TCP header, in bytes
+	OptionsLength int  // of the TCP header, in bytes
+	DuplicateSACK bool // The sender reports that it has received some data twice.
 }
 
 // Parse parses a TCP segment from its IP header on. It rejects later fragments and IPv6 extension headers.
@@ -84,6 +85,7 @@ func ParseAny(b []byte) (Packet, bool) {
 		s.Window = binary.BigEndian.Uint16(t[14:])
 		s.Length = uint32(length - offset) //nolint:gosec // at most 64 KiB
 		s.OptionsLength = offset - TCPHeader
+		s.DuplicateSACK = hasDuplicateSACK(t[TCPHeader:min(len(t), offset)], s.Ack)
 		if offset < len(t) {
 			s.Data = t[offset:min(len(t), length)]
 		}

@@ -33,10 +33,29 @@ func hostDropsSYNs(p *pair) {
 	filter("input", toVIP+" tcp flags & (syn | ack) == syn drop", p.lb1)
 }
 
-// routerDropsReplies drops what lb1 sends from the VIP.
-func routerDropsReplies(p *pair) {
+func routerDropsReplies(p *pair) { filter("prerouting", repliesOfLB1(p)+" drop", p.router) }
+
+// repliesOfLB1 returns a match for what lb1 sends from the VIP.
+func repliesOfLB1(p *pair) string {
 	address := p.lb1.Must("sh", "-c", "ip -o link show eth1 | grep -o 'ether [0-9a-f:]*' | cut -c7- | tr -d '\n'")
-	filter("prerouting", "ether saddr "+address+" ip saddr "+vip+" drop", p.router)
+	return "ether saddr " + address + " ip saddr " + vip
+}
+
+// afterBackOff drops the clients' packets a moment before a fault begins. The terminals have then made their
+// quick retransmissions by the time that lost probes start the watch, and the next ones are seconds apart.
+func afterBackOff(dropClients, fault func(*pair)) func(*pair) {
+	const headStart = 400 * time.Millisecond
+	return func(p *pair) {
+		dropClients(p)
+		time.Sleep(headStart)
+		fault(p)
+	}
+}
+
+func hostDropsClient(p *pair) { filter("input", toVIP+" ip saddr "+clientNetwork+" drop", p.lb1) }
+
+func routerDropsToClient(p *pair) {
+	filter("prerouting", repliesOfLB1(p)+" ip daddr "+clientNetwork+" drop", p.router)
 }
 
 func TestKeptConnectionsEndOnlyWhereTheyFail(t *testing.T) {
@@ -48,6 +67,8 @@ func TestKeptConnectionsEndOnlyWhereTheyFail(t *testing.T) {
 		"host drops one port":     {fault: hostDropsSecondPort, reset: second, limit: reconnectLimit},
 		"router drops replies":    {fault: routerDropsReplies, reset: both, limit: reconnectLimit},
 		"router drops both ways":  {fault: func(p *pair) { routerDropsVIP(p); routerDropsReplies(p) }, reset: both, limit: bothWaysLimit},
+		"late watch, VIP":         {fault: afterBackOff(hostDropsClient, hostDropsVIP), reset: both, limit: reconnectLimit},
+		"late watch, replies":     {fault: afterBackOff(routerDropsToClient, routerDropsReplies), reset: both, limit: reconnectLimit},
 		"later one port":          {drained: true, fault: hostDropsSecondPort, reset: second, limit: reconnectLimit},
 		"later replies":           {drained: true, fault: hostDropsReplies, reset: both, limit: reconnectLimit},
 		"only new connections":    {fault: hostDropsSYNs},
