@@ -108,6 +108,36 @@ func TestOneSiteSpeaksOnlyForTheNodesThatItReaches(t *testing.T) {
 	}
 }
 
+// A path probe is one flow, which the routers may hash back to its sender. The service probes have several flows.
+func TestActiveNodesVerifyEachOtherWhereverPathProbesGo(t *testing.T) {
+	for name, tt := range map[string]struct {
+		step     uint32
+		site     string // of a2
+		service  cluster.ServiceProbe
+		unprobed bool
+		want     control.ServiceState
+	}{
+		"the other node answers":      {site: "a", service: cluster.ServiceVerified, want: control.StateUp},
+		"service probes return too":   {site: "a", want: control.StateUnverified},
+		"a SYN proxy answers":         {site: "a", service: cluster.ServiceVerified, unprobed: true, want: control.StateUnverified},
+		"the routes are not equal":    {site: "a", service: cluster.ServiceVerified, step: 10, want: control.StateUnverified},
+		"each site has its own route": {site: "b", service: cluster.ServiceVerified, want: control.StateUnverified},
+	} {
+		member := func(node string) cluster.ServiceState {
+			probes := cluster.Path{VIP: netip.MustParsePrefix("10.255.0.10/32"), Nodes: []string{node}, Service: tt.service}
+			active := services.State{Announcing: true, Fitness: services.Ready}
+			return cluster.ServiceState{State: active, Places: 1, Unprobed: tt.unprobed, Paths: []cluster.Path{probes}}
+		}
+		conf := config.Service{Ports: []int{443}, Announcers: "2"}
+		conf.Metric.Step = tt.step
+		s, r := pair(conf, member("a1"), member("a2"))
+		s.View.Nodes[1].Site = tt.site
+		if got := s.Assess(r).State; got != tt.want {
+			t.Errorf("%s: the service is %s, want %s", name, got, tt.want)
+		}
+	}
+}
+
 func TestNodeThatHasStalledVouchesForNothing(t *testing.T) {
 	probes := cluster.Path{Nodes: []string{"a1"}, Service: cluster.ServiceVerified}
 	s, r := pair(config.Service{Ports: []int{443}}, cluster.ServiceState{}, cluster.ServiceState{Paths: []cluster.Path{probes}})

@@ -50,6 +50,7 @@ type siteView struct {
 	servers []*Witness // the nodes that the site's clients may arrive at
 
 	mayReachSilentNode bool
+	spreadsFlows       bool // The routers may divide the traffic between several active nodes.
 	inOutage           bool // see Reports.Evidence
 }
 
@@ -61,6 +62,7 @@ func (r Reports) Evidence(paths control.Paths, inOutage bool) (all []control.Evi
 		path := &paths[i]
 		view := siteView{inOutage: inOutage, path: path, all: witnesses, servers: serversOf(path, witnesses)}
 		view.mayReachSilentNode = r.mayReachSilentNode(path)
+		view.spreadsFlows = r.service.SpreadsFlows()
 		for _, p := range portsOf(r.service, path.VIP) {
 			e := view.judge(p)
 			e.VIP = p.vip
@@ -226,8 +228,11 @@ func (v *siteView) probeConnects(p port, server *Witness) bool {
 			continue
 		}
 		probes, _ := w.State.PathTo(p.vip)
-		// Where path probes are filtered, it is not known which of the announcing nodes has answered.
-		mayArrive := slices.Contains(probes.Nodes, server.Name) || (len(probes.Nodes) == 0 && server.State.Announcing)
+		// Path probes do not show which announcing node has answered if they are filtered, or if ECMP
+		// sends their one flow back to the sender.
+		hashedBack := v.spreadsFlows && w.Site == server.Site && slices.Equal(probes.Nodes, []string{w.Name})
+		answererUnknown := len(probes.Nodes) == 0 || hashedBack
+		mayArrive := slices.Contains(probes.Nodes, server.Name) || (answererUnknown && server.State.Announcing)
 		if mayArrive && probes.Accepts(p.number) {
 			return true
 		}
