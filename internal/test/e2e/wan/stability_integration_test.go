@@ -76,12 +76,7 @@ func TestBlipMovesNothing(t *testing.T) {
 func TestFaultOffTheClientsPathCostsNothing(t *testing.T) {
 	t.Parallel()
 	const long, probes = 5 * time.Second, "udp dport 7847"
-	partition := func(n *network) func() {
-		sameSite := "ip saddr . ip daddr != { 10.7.0.1 . 10.7.0.2, 10.7.0.2 . 10.7.0.1, 10.7.0.3 . 10.7.0.4, 10.7.0.4 . 10.7.0.3 }"
-		link := n.silence("wan:eth6")
-		gossip := dropping(hosts(), "input", "iifname eth9 "+sameSite)(n)
-		return func() { link(); gossip() }
-	}
+	partition := partitioningSites(0)
 	runVariants(t, map[string]*disturbance{
 		"paused daemon":        {design{SlowFailback: true}, 3 * time.Second, pausingDaemon},
 		"management network":   {design{}, 2 * time.Second, silencing("a1:eth9", "a2:eth9", "b1:eth9", "b2:eth9")},
@@ -94,6 +89,7 @@ func TestFaultOffTheClientsPathCostsNothing(t *testing.T) {
 		"other site's uplink":  {design{}, long, silencing("wan:eth6")},
 		"between the sites":    {design{}, long, partition},
 		"sites in one AS":      {design{OneAS: true}, long, partition},
+		"gossip returns last":  {design{OneAS: true}, long, partitioningSites(long)},
 		"one-way probe filter": {design{}, long, dropping([]string{"wan"}, "forward", "iifname eth6 "+probes)},
 		"probe filter on a1":   {design{}, long, dropping([]string{"a1"}, "input", probes)},
 	}, func(t *testing.T, d *disturbance) {
@@ -147,4 +143,18 @@ func TestReturningHostDoesNotDrawTrafficBack(t *testing.T) {
 			n.expectOutage(0)
 			n.expectServers("a2")
 		})
+}
+
+// partitioningSites separates the sites. When that ends, gossip returns by lag later than the routers' link.
+func partitioningSites(lag time.Duration) func(*network) func() {
+	const otherSite = "ip saddr . ip daddr != { 10.7.0.1 . 10.7.0.2, 10.7.0.2 . 10.7.0.1, 10.7.0.3 . 10.7.0.4, 10.7.0.4 . 10.7.0.3 }"
+	return func(n *network) func() {
+		restoreLink := n.silence("wan:eth6")
+		restoreGossip := dropping(hosts(), "input", "iifname eth9 "+otherSite)(n)
+		return func() {
+			restoreLink()
+			time.Sleep(lag)
+			restoreGossip()
+		}
+	}
 }
