@@ -26,8 +26,9 @@ func (l *staleLSA) isPending() bool { return !l.since.IsZero() }
 func (s *service) replaceStaleLSA(route model.RouteAction, phase Phase) model.RouteAction {
 	l := &s.staleLSA
 	withdraws := route.Action == announce.Withdraw && phase < Withdrawing && s.hasOnlyRanks()
+	ranksDiffer := s.view.Model.Conf.Metric.Step > 0 // Otherwise the worst rank would draw its full share of the clients.
 	s.view.TrackSince(&l.reconnectedAt, l.isPending() && !s.export.Disconnected())
-	s.view.TrackSince(&l.since, withdraws && s.postponesWithdrawal())
+	s.view.TrackSince(&l.since, ranksDiffer && withdraws && s.postponesWithdrawal())
 	if !l.isPending() {
 		return route
 	}
