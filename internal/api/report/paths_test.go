@@ -131,7 +131,7 @@ func TestActiveNodesVerifyOnlyEachOther(t *testing.T) {
 	}{
 		"each reaches the other":      {nodes{active("a1", cluster.Alive, verified), active("a2", cluster.Alive, verified)}, 0, true},
 		"neither is tested":           {nodes{active("a1", cluster.Alive, ""), active("a2", cluster.Alive, "")}, 0, false},
-		"one is tested":               {nodes{active("a1", cluster.Alive, ""), active("a2", cluster.Alive, verified)}, 0, true},
+		"the second is not tested":    {nodes{active("a1", cluster.Alive, ""), active("a2", cluster.Alive, verified)}, 0, false},
 		"the second draws no traffic": {nodes{active("a1", cluster.Alive, ""), active("a2", cluster.Alive, verified)}, 100, true},
 		"one loses its probes": {
 			nodes{active("a1", cluster.Alive, cluster.ServiceLost), active("a2", cluster.Alive, verified)}, 0, false,

@@ -154,8 +154,16 @@ func (v *siteView) mayFailElsewhere(p port) bool {
 	isLost := func(_ *Witness, probes *cluster.Path) bool {
 		return probes.Service == cluster.ServiceLost && !probes.Accepts(p.number)
 	}
-	isDoubtful := func(w *Witness) bool { return w.State.Unprobed || w.hasFailed() }
+	isDoubtful := func(w *Witness) bool { return w.State.Unprobed || w.hasFailed() || v.isUntestedMember(p, w) }
 	return v.anyProbes(p, isLost) || slices.ContainsFunc(v.servers, isDoubtful)
+}
+
+// isUntestedMember reports that a node shares the traffic by ECMP, and that no other node's service probe connects to a port.
+func (v *siteView) isUntestedMember(p port, member *Witness) bool {
+	return v.spreadsFlows && !slices.ContainsFunc(v.all, func(w Witness) bool {
+		probes, _ := w.State.PathTo(p.vip)
+		return w.Name != member.Name && probes.Accepts(p.number)
+	})
 }
 
 // DownIf returns the state of something whose clients fail: down if all of them do, and degraded otherwise.
@@ -229,9 +237,9 @@ func (v *siteView) probeConnects(p port, server *Witness) bool {
 		}
 		probes, _ := w.State.PathTo(p.vip)
 		// Path probes do not show which announcing node has answered if they are filtered, or if ECMP
-		// sends their one flow back to the sender.
+		// sends their one flow back to the sender. The sender then has clients too, so it must be tested in turn.
 		hashedBack := v.spreadsFlows && w.Site == server.Site && slices.Equal(probes.Nodes, []string{w.Name})
-		answererUnknown := len(probes.Nodes) == 0 || hashedBack
+		answererUnknown := len(probes.Nodes) == 0 || (hashedBack && !v.isUntestedMember(p, w))
 		mayArrive := slices.Contains(probes.Nodes, server.Name) || (answererUnknown && server.State.Announcing)
 		if mayArrive && probes.Accepts(p.number) {
 			return true
