@@ -19,6 +19,8 @@ FUZZTIME ?= 20s
 UNIT_TIMEOUT        ?= 15m
 INTEGRATION_TIMEOUT ?= 60m
 MEASURE_TIMEOUT     ?= 6h
+# All packages queue for the same slots, so each may take as long as all labs together.
+ALL_LABS_TIMEOUT    ?= 3h
 INTEROP_CACHE ?= /var/cache/rhid-interop
 INTEROP_RUN   ?= .
 LAB_TOPOLOGY ?= lab/containerlab/one-site/one-site.clab.yml
@@ -106,7 +108,7 @@ core-labs: build check-root ## the labs of CI, from scripts/ci-labs.txt (needs r
 
 integration: build check-root ## all tests with real routers and servers (needs root)
 	@scripts/install-test-deps.sh
-	@$(TIER) together -timeout $(INTEGRATION_TIMEOUT)
+	@$(TIER) together -timeout $(ALL_LABS_TIMEOUT)
 	@$(TIER) alone -timeout $(INTEGRATION_TIMEOUT)
 
 compat: build check-root ## rolling upgrade from the last release, and rollback (needs root)
