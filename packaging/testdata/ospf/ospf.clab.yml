@@ -41,6 +41,7 @@ topology:
         - ip addr add 10.5.0.1/24 dev eth4
         - sed -i -E 's/^(ospfd|ospf6d|bfdd)=no/\1=yes/' /etc/frr/daemons
         - sed -i -E 's/^(bgpd|bfdd)=no/\1=yes/' /etc/frr/daemons
+        - sed -i 's/^zebra_options=./&--v6-rr-semantics /' /etc/frr/daemons
         - /usr/lib/frr/frrinit.sh start
     branch-sh:
       sysctls: {net.ipv4.ip_forward: 1, net.ipv6.conf.all.forwarding: 1}
@@ -51,6 +52,7 @@ topology:
         - ip addr add 10.0.3.2/30 dev eth3
         - sed -i -E 's/^(ospfd|ospf6d|bfdd)=no/\1=yes/' /etc/frr/daemons
         - sed -i -E 's/^(bgpd|bfdd)=no/\1=yes/' /etc/frr/daemons
+        - sed -i 's/^zebra_options=./&--v6-rr-semantics /' /etc/frr/daemons
         - /usr/lib/frr/frrinit.sh start
     tor-bj:
       sysctls: {net.ipv4.ip_forward: 1, net.ipv6.conf.all.forwarding: 1}
@@ -66,6 +68,7 @@ topology:
         - ip addr add 10.0.3.1/30 dev eth7
         - sed -i -E 's/^(ospfd|ospf6d|bfdd)=no/\1=yes/' /etc/frr/daemons
         - sed -i -E 's/^(bgpd|bfdd)=no/\1=yes/' /etc/frr/daemons
+        - sed -i 's/^zebra_options=./&--v6-rr-semantics /' /etc/frr/daemons
         - /usr/lib/frr/frrinit.sh start
     tor-sh:
       sysctls: {net.ipv4.ip_forward: 1, net.ipv6.conf.all.forwarding: 1}
@@ -80,6 +83,7 @@ topology:
         - ip addr add 10.0.4.1/30 dev eth7
         - sed -i -E 's/^(ospfd|ospf6d|bfdd)=no/\1=yes/' /etc/frr/daemons
         - sed -i -E 's/^(bgpd|bfdd)=no/\1=yes/' /etc/frr/daemons
+        - sed -i 's/^zebra_options=./&--v6-rr-semantics /' /etc/frr/daemons
         - /usr/lib/frr/frrinit.sh start
     lb-bj-1:
       exec:
