@@ -8,33 +8,22 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
-	"os"
-	"os/exec"
 	"strings"
 	"testing"
 	"time"
 
+	"rhid/internal/test/banklab"
 	"rhid/internal/test/lab"
 )
 
-const (
-	referenceDir = "../../../lab/containerlab/reference/"
-	atmAddress   = "10.255.0.10:8001"
-)
+const atmAddress = "10.255.0.10:8001"
 
 // TestReferenceTopology brings up each variant of the reference topology, and drains a node as its README does.
 func TestReferenceTopology(t *testing.T) {
-	rhid := lab.BuildRhid(t, false)
-	for _, variant := range []string{"ospf", "bgp"} {
-		t.Run(variant, func(t *testing.T) {
+	for _, protocol := range []banklab.Protocol{banklab.OSPF, banklab.BGP} {
+		t.Run(string(protocol), func(t *testing.T) {
 			t.Parallel()
-			generated := t.TempDir()
-			prepare := exec.CommandContext(t.Context(), referenceDir+"prepare.sh", variant, generated)
-			prepare.Env = append(os.Environ(), "RHID_BIN="+rhid)
-			if out, err := prepare.CombinedOutput(); err != nil {
-				t.Fatalf("prepare.sh: %v\n%s", err, out)
-			}
-			l := lab.Start(t, referenceDir+"reference.clab.yml", lab.Options{Rhid: rhid, Binds: map[string]string{"/lab/generated": generated}})
+			l := banklab.StartDeployment(t, banklab.Deployment{Protocol: protocol, AtOnce: true}).Lab
 			waitUntilAtRest(t, l)
 			drainUnderTerminal(t, l)
 		})

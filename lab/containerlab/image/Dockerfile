@@ -4,7 +4,7 @@
 FROM debian:bookworm-slim
 RUN apt-get update \
  && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends \
-      frr bird2 haproxy iproute2 nftables tcpdump iputils-ping procps curl unbound bind9-dnsutils \
+      frr bird2 keepalived haproxy iproute2 nftables tcpdump iputils-ping procps curl unbound bind9-dnsutils \
       prometheus prometheus-alertmanager \
  && rm -rf /var/lib/apt/lists/* \
  # the packages leave these to systemd, which is not here

@@ -14,8 +14,8 @@ die() {
 }
 
 case $variant in
-ospf) routing=(--ospf frr --interface eth1 --router-interface lan) ;;
-bgp) routing=(--asn 65010 --router 'beijing=10.1.0.1,shanghai=10.2.0.1' --router-asn 'beijing=65000,shanghai=65100') ;;
+ospf) routing=(--ospf frr --interface eth1 --router-interface lan --area 'beijing=10,shanghai=20') ;;
+bgp) routing=(--asn 65010 --router 'beijing=10.1.0.2,10.1.0.3,shanghai=10.2.0.2,10.2.0.3' --router-asn 'beijing=65000,shanghai=65100') ;;
 *) die 'name the variant: prepare.sh ospf, or prepare.sh bgp' ;;
 esac
 [ -x "$rhid" ] || die "$rhid is missing: run make build"
@@ -34,13 +34,16 @@ cd "$target"
 	--vip counter=10.255.0.30 --port counter=8003 --haproxy counter=10.9.1.3:9000,10.9.2.3:9000 \
 	--vip esign=10.255.0.40 --port esign=8004 --haproxy esign=10.9.1.4:9000,10.9.2.4:9000 >/dev/null
 
-# Each router finds rhid's text under its own name.
+# Each router finds rhid's text under its own name. With OSPF they have network statements, so the text needs the LAN's subnet.
 if [ "$variant" = ospf ]; then
-	mv router-beijing.conf router-tor-bj.conf
-	mv router-shanghai.conf router-tor-sh.conf
+	rm router-*.conf
+	"$rhid" config router rhid.yaml --side router --node lb-bj-1 --lan 10.1.0.0/24 --secrets | tee router-tor-bj.conf >router-tor-bj2.conf
+	"$rhid" config router rhid.yaml --side router --node lb-sh-1 --lan 10.2.0.0/24 --secrets | tee router-tor-sh.conf >router-tor-sh2.conf
 else
-	mv router-10.1.0.1.conf router-tor-bj.conf
-	mv router-10.2.0.1.conf router-tor-sh.conf
+	mv router-10.1.0.2.conf router-tor-bj.conf
+	mv router-10.1.0.3.conf router-tor-bj2.conf
+	mv router-10.2.0.2.conf router-tor-sh.conf
+	mv router-10.2.0.3.conf router-tor-sh2.conf
 fi
 echo "$variant" >variant
 

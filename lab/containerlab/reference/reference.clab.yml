@@ -1,4 +1,5 @@
 # Four services on four nodes in two data centres, with two branches. See README.md.
+# network.sh builds the bank's network, and boot.sh adds rhid to it.
 # Run prepare.sh first: it chooses between OSPF and BGP, and writes the files in bin/reference.
 name: reference
 topology:
@@ -23,75 +24,133 @@ topology:
       binds: &rhid
         - ../../../bin/rhid:/usr/bin/rhid:ro
       exec:
-        - sh /lab/files/boot.sh node eth1=10.1.0.11/24 gateway=10.1.0.1
+        - sh /lab/files/network.sh host eth1=10.1.0.11/24 gateway=10.1.0.1 eth2=10.8.0.11/24 management=10.8.0.1
+        - sh /lab/files/boot.sh node
     lb-bj-2:
       sysctls: *host
       binds: *rhid
       exec:
-        - sh /lab/files/boot.sh node eth1=10.1.0.12/24 gateway=10.1.0.1
+        - sh /lab/files/network.sh host eth1=10.1.0.12/24 gateway=10.1.0.1 eth2=10.8.0.12/24 management=10.8.0.1
+        - sh /lab/files/boot.sh node
+    lb-bj-3: # a spare host, which is no node yet
+      sysctls: *host
+      binds: *rhid
+      exec:
+        - sh /lab/files/network.sh host eth1=10.1.0.13/24 gateway=10.1.0.1 eth2=10.8.0.13/24 management=10.8.0.1
     lb-sh-1:
       sysctls: *host
       binds: *rhid
       exec:
-        - sh /lab/files/boot.sh node eth1=10.2.0.11/24 gateway=10.2.0.1
+        - sh /lab/files/network.sh host eth1=10.2.0.11/24 gateway=10.2.0.1 eth2=10.8.0.21/24 management=10.8.0.1
+        - sh /lab/files/boot.sh node
     lb-sh-2:
       sysctls: *host
       binds: *rhid
       exec:
-        - sh /lab/files/boot.sh node eth1=10.2.0.12/24 gateway=10.2.0.1
+        - sh /lab/files/network.sh host eth1=10.2.0.12/24 gateway=10.2.0.1 eth2=10.8.0.22/24 management=10.8.0.1
+        - sh /lab/files/boot.sh node
     tor-bj:
       sysctls: &router
         net.ipv4.ip_forward: 1
+        net.ipv4.fib_multipath_hash_policy: 1 # One client's connections use both routers of a site.
         net.ipv4.conf.all.send_redirects: 0 # A redirect would pin a client to one node.
         net.ipv4.conf.default.send_redirects: 0
       exec:
         - >-
-          sh /lab/files/boot.sh router lan=10.1.0.1/24 eth3=10.9.1.254/24 eth4=10.8.0.1/24
-          eth5=10.0.0.1/30 eth6=10.0.1.1/30 eth7=10.0.3.1/30
+          sh /lab/files/network.sh router asn=65000 area=10 lan=10.1.0.2/24 vrrp=10.1.0.1 priority=200
+          pair=10.0.10.1/30 sites=10.0.0.1/30 near=10.0.1.1/30 far=10.0.3.1/30
+        - sh /lab/files/boot.sh router
+    tor-bj2:
+      sysctls: *router
+      exec:
+        - >-
+          sh /lab/files/network.sh router asn=65000 area=10 lan=10.1.0.3/24 vrrp=10.1.0.1 priority=100
+          pair=10.0.10.2/30 sites=10.0.0.5/30 near=10.0.1.5/30 far=10.0.3.5/30
+        - sh /lab/files/boot.sh router
     tor-sh:
       sysctls: *router
       exec:
         - >-
-          sh /lab/files/boot.sh router lan=10.2.0.1/24 eth3=10.9.2.254/24
-          eth5=10.0.0.2/30 eth6=10.0.2.1/30 eth7=10.0.4.1/30
+          sh /lab/files/network.sh router asn=65100 area=20 lan=10.2.0.2/24 vrrp=10.2.0.1 priority=200
+          pair=10.0.20.1/30 sites=10.0.0.2/30 near=10.0.2.1/30 far=10.0.4.1/30
+        - sh /lab/files/boot.sh router
+    tor-sh2:
+      sysctls: *router
+      exec:
+        - >-
+          sh /lab/files/network.sh router asn=65100 area=20 lan=10.2.0.3/24 vrrp=10.2.0.1 priority=100
+          pair=10.0.20.2/30 sites=10.0.0.6/30 near=10.0.2.5/30 far=10.0.4.5/30
+        - sh /lab/files/boot.sh router
     branch-bj:
       sysctls: *router
       exec:
-        - sh /lab/files/boot.sh router eth1=10.3.0.1/24 eth2=10.0.1.2/30 eth3=10.0.4.2/30
+        - >-
+          sh /lab/files/network.sh router asn=65200 lan=10.3.0.1/24 monitor=10.5.0.1/24
+          near1=10.0.1.2/30 near2=10.0.1.6/30 far1=10.0.4.2/30 far2=10.0.4.6/30
     branch-sh:
       sysctls: *router
       exec:
-        - sh /lab/files/boot.sh router eth1=10.4.0.1/24 eth2=10.0.2.2/30 eth3=10.0.3.2/30
+        - >-
+          sh /lab/files/network.sh router asn=65300 lan=10.4.0.1/24
+          near1=10.0.2.2/30 near2=10.0.2.6/30 far1=10.0.3.2/30 far2=10.0.3.6/30
+    switch-bj:
+      exec: [sh /lab/files/network.sh switch]
+    switch-sh:
+      exec: [sh /lab/files/network.sh switch]
+    management:
+      sysctls: *router
+      exec: [sh /lab/files/network.sh switch lan=10.8.0.1/24 eth1=10.9.1.254/24 eth2=10.9.2.254/24]
     srv-bj:
       exec:
-        - sh /lab/files/boot.sh server eth1=10.9.1.1/24 eth1=10.9.1.2/24 eth1=10.9.1.3/24 eth1=10.9.1.4/24 gateway=10.9.1.254
+        - sh /lab/files/network.sh host eth1=10.9.1.1/24 eth1=10.9.1.2/24 eth1=10.9.1.3/24 eth1=10.9.1.4/24 gateway=10.9.1.254
+        - sh /lab/files/boot.sh server
     srv-sh:
       exec:
-        - sh /lab/files/boot.sh server eth1=10.9.2.1/24 eth1=10.9.2.2/24 eth1=10.9.2.3/24 eth1=10.9.2.4/24 gateway=10.9.2.254
+        - sh /lab/files/network.sh host eth1=10.9.2.1/24 eth1=10.9.2.2/24 eth1=10.9.2.3/24 eth1=10.9.2.4/24 gateway=10.9.2.254
+        - sh /lab/files/boot.sh server
     monitor:
       exec:
-        - sh /lab/files/boot.sh monitor eth1=10.8.0.2/24 gateway=10.8.0.1
+        - sh /lab/files/network.sh host eth1=10.5.0.2/24 gateway=10.5.0.1
+        - sh /lab/files/boot.sh monitor
     client-bj:
-      exec:
-        - sh /lab/files/boot.sh client eth1=10.3.0.2/24 gateway=10.3.0.1
+      binds: *rhid
+      exec: [sh /lab/files/network.sh host eth1=10.3.0.2/24 gateway=10.3.0.1]
     client-sh:
-      exec:
-        - sh /lab/files/boot.sh client eth1=10.4.0.2/24 gateway=10.4.0.1
+      binds: *rhid
+      exec: [sh /lab/files/network.sh host eth1=10.4.0.2/24 gateway=10.4.0.1]
   links:
-    # The data centres. A router's eth1 and eth2 form its bridge "lan".
-    - {endpoints: ["lb-bj-1:eth1", "tor-bj:eth1"], mtu: 1500}
-    - {endpoints: ["lb-bj-2:eth1", "tor-bj:eth2"], mtu: 1500}
-    - {endpoints: ["srv-bj:eth1", "tor-bj:eth3"], mtu: 1500}
-    - {endpoints: ["monitor:eth1", "tor-bj:eth4"], mtu: 1500}
-    - {endpoints: ["lb-sh-1:eth1", "tor-sh:eth1"], mtu: 1500}
-    - {endpoints: ["lb-sh-2:eth1", "tor-sh:eth2"], mtu: 1500}
-    - {endpoints: ["srv-sh:eth1", "tor-sh:eth3"], mtu: 1500}
-    # The WAN. One line joins the data centres, and each branch has a line to each of them.
-    - {endpoints: ["tor-bj:eth5", "tor-sh:eth5"], mtu: 1500}
-    - {endpoints: ["branch-bj:eth2", "tor-bj:eth6"], mtu: 1500}
-    - {endpoints: ["branch-bj:eth3", "tor-sh:eth7"], mtu: 1500}
-    - {endpoints: ["branch-sh:eth2", "tor-sh:eth6"], mtu: 1500}
-    - {endpoints: ["branch-sh:eth3", "tor-bj:eth7"], mtu: 1500}
+    # Each data centre's LAN.
+    - {endpoints: ["lb-bj-1:eth1", "switch-bj:port1"], mtu: 1500}
+    - {endpoints: ["lb-bj-2:eth1", "switch-bj:port2"], mtu: 1500}
+    - {endpoints: ["lb-bj-3:eth1", "switch-bj:port3"], mtu: 1500}
+    - {endpoints: ["tor-bj:lan", "switch-bj:port8"], mtu: 1500}
+    - {endpoints: ["tor-bj2:lan", "switch-bj:port9"], mtu: 1500}
+    - {endpoints: ["lb-sh-1:eth1", "switch-sh:port1"], mtu: 1500}
+    - {endpoints: ["lb-sh-2:eth1", "switch-sh:port2"], mtu: 1500}
+    - {endpoints: ["tor-sh:lan", "switch-sh:port8"], mtu: 1500}
+    - {endpoints: ["tor-sh2:lan", "switch-sh:port9"], mtu: 1500}
+    # The management network, which also leads to the servers.
+    - {endpoints: ["lb-bj-1:eth2", "management:port1"], mtu: 1500}
+    - {endpoints: ["lb-bj-2:eth2", "management:port2"], mtu: 1500}
+    - {endpoints: ["lb-bj-3:eth2", "management:port3"], mtu: 1500}
+    - {endpoints: ["lb-sh-1:eth2", "management:port4"], mtu: 1500}
+    - {endpoints: ["lb-sh-2:eth2", "management:port5"], mtu: 1500}
+    - {endpoints: ["srv-bj:eth1", "management:eth1"], mtu: 1500}
+    - {endpoints: ["srv-sh:eth1", "management:eth2"], mtu: 1500}
+    # The WAN. Each router of a data centre has a line to its partner, to the other site, and to each branch.
+    - {endpoints: ["tor-bj:pair", "tor-bj2:pair"], mtu: 1500}
+    - {endpoints: ["tor-sh:pair", "tor-sh2:pair"], mtu: 1500}
+    - {endpoints: ["tor-bj:sites", "tor-sh:sites"], mtu: 1500}
+    - {endpoints: ["tor-bj2:sites", "tor-sh2:sites"], mtu: 1500}
+    - {endpoints: ["branch-bj:near1", "tor-bj:near"], mtu: 1500}
+    - {endpoints: ["branch-bj:near2", "tor-bj2:near"], mtu: 1500}
+    - {endpoints: ["branch-bj:far1", "tor-sh:far"], mtu: 1500}
+    - {endpoints: ["branch-bj:far2", "tor-sh2:far"], mtu: 1500}
+    - {endpoints: ["branch-sh:near1", "tor-sh:near"], mtu: 1500}
+    - {endpoints: ["branch-sh:near2", "tor-sh2:near"], mtu: 1500}
+    - {endpoints: ["branch-sh:far1", "tor-bj:far"], mtu: 1500}
+    - {endpoints: ["branch-sh:far2", "tor-bj2:far"], mtu: 1500}
     # The branches.
-    - {endpoints: ["client-bj:eth1", "branch-bj:eth1"], mtu: 1500}
-    - {endpoints: ["client-sh:eth1", "branch-sh:eth1"], mtu: 1500}
+    - {endpoints: ["client-bj:eth1", "branch-bj:lan"], mtu: 1500}
+    - {endpoints: ["client-sh:eth1", "branch-sh:lan"], mtu: 1500}
+    - {endpoints: ["monitor:eth1", "branch-bj:monitor"], mtu: 1500}

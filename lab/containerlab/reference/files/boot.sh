@@ -1,5 +1,5 @@
 #!/bin/sh
-# boot.sh ROLE [DEVICE=ADDRESS]... [gateway=ADDRESS]: give a machine of the lab its addresses, and start its programs.
+# boot.sh ROLE: add what the production page adds to a machine of the lab, and start its programs.
 # The containers have no systemd, so this does the work of the units, and of the prepare-host.sh that rhid init writes.
 set -eu
 files=/lab/files
@@ -7,36 +7,13 @@ generated=/lab/generated
 variant=$(cat $generated/variant)
 name=$(uname -n)
 
-set_addresses() {
-	# containerlab's default route leads out of the lab, through its management network.
-	ip route flush exact 0.0.0.0/0
-	for setting; do
-		device=${setting%=*}
-		address=${setting#*=}
-		if [ "$device" = lan ]; then
-			ip link add lan up type bridge mcast_snooping 0
-			ip link set eth1 master lan
-			ip link set eth2 master lan
-		fi
-		if [ "$device" = gateway ]; then
-			ip route add default via "$address"
-		else
-			ip address add "$address" dev "$device"
-		fi
-	done
-}
-
-# start_frr FILE... starts FRR with BFD and the variant's protocol, and loads the files that exist.
-start_frr() {
-	sed -i -E "s/^(${variant}d|bfdd)=no/\1=yes/" /etc/frr/daemons
-	/usr/lib/frr/frrinit.sh start >/var/log/frr-start.log 2>&1
+# load_frr FILE adds a file to the configuration of the running FRR, and saves it.
+load_frr() {
 	# FRR must not be configured while it still reads its saved configuration.
 	while vtysh -d watchfrr -c 'show watchfrr' | grep -q 'restart running'; do
 		sleep 1
 	done
-	for file; do
-		[ ! -e "$file" ] || vtysh -f "$file"
-	done
+	vtysh -f "$1"
 	vtysh -c 'write memory' >/dev/null
 }
 
@@ -46,10 +23,12 @@ start_daemon() {
 }
 
 start_node() {
-	install -m 644 "$files/$variant/nftables.conf" /etc/
+	install -m 644 $files/nftables.conf /etc/
 	nft -f /etc/nftables.conf
 	if [ "$variant" = ospf ]; then
-		start_frr "$generated/host-$name.conf"
+		sed -i -E 's/^(ospfd|bfdd)=no/\1=yes/' /etc/frr/daemons
+		/usr/lib/frr/frrinit.sh start >/var/log/frr-start.log 2>&1
+		load_frr "$generated/host-$name.conf"
 	fi
 
 	# HAProxy's socket belongs to the user that rhid's package creates.
@@ -69,14 +48,10 @@ start_monitor() {
 	start_daemon prometheus --config.file=$files/prometheus.yml
 }
 
-role=$1
-shift
-set_addresses "$@"
-case $role in
+case $1 in
 node) start_node ;;
-router) start_frr "$files/$variant/$name.conf" "$generated/router-$name.conf" ;;
+router) load_frr "$generated/router-$name.conf" ;;
 server) haproxy -D -f $files/server.cfg ;;
 monitor) start_monitor ;;
-client) ;;
-*) echo "boot.sh: unknown role $role; the roles are node, router, server, monitor and client" >&2 && exit 2 ;;
+*) echo "boot.sh: unknown role $1; the roles are node, router, server and monitor" >&2 && exit 2 ;;
 esac
