@@ -159,13 +159,12 @@ func frrNetworkStatement(t *text, h host) error {
 	lan := t.lanPrefix()
 	statements := t.current.networkStatements()
 	if !lan.IsValid() {
-		covering := where(statements, func(s networkStatement) bool { return s.prefix.Contains(h.address) })
-		slices.SortFunc(covering, func(a, b networkStatement) int { return b.prefix.Bits() - a.prefix.Bits() })
-		if len(covering) == 0 || !isSameArea(covering[0].area, h.options.Area) {
+		statement, found := statementOfLAN(t, h)
+		if !found || !isSameArea(statement.area, h.options.Area) {
 			return fmt.Errorf("--current: the router has network statements, and none puts %s into area %s; "+
 				"give the IPv4 subnet of its interface %s with --lan, as in --lan 10.1.0.0/24", h.node, h.options.Area, t.routerInterface)
 		}
-		t.comment(" Already set: %s. If %s is not in that range, give its subnet with --lan.", covering[0], t.routerInterface)
+		t.comment(" Already set: %s. If %s is not in that range, give its subnet with --lan.", statement, t.routerInterface)
 		return nil
 	}
 	for _, s := range statements {
@@ -177,6 +176,28 @@ func frrNetworkStatement(t *text, h host) error {
 	t.line(" %s", networkStatement{lan, h.options.Area})
 	return nil
 }
+
+// statementOfLAN finds the network statement that applies to a host's LAN, if the LAN's subnet is unknown. That is the
+// longest one with the node's address. A node may gossip on a management network, though. So if the router's interface has
+// rhid's settings already, the only statement of the area counts too, unless that area is the backbone, which has the WAN.
+func statementOfLAN(t *text, h host) (networkStatement, bool) {
+	statements := t.current.networkStatements()
+	covering := where(statements, func(s networkStatement) bool { return s.prefix.Contains(h.address) })
+	if len(covering) > 0 {
+		return slices.MaxFunc(covering, func(a, b networkStatement) int { return a.prefix.Bits() - b.prefix.Bits() }), true
+	}
+	hasSettings := slices.ContainsFunc(t.current.statements, func(s statement) bool {
+		return s.section == "interface "+t.routerInterface && strings.Join(s.words, " ") == frrRetransmitCommand
+	})
+	ofArea := where(statements, func(s networkStatement) bool { return isSameArea(s.area, h.options.Area) })
+	if hasSettings && len(ofArea) == 1 && !isSameArea(h.options.Area, backbone) {
+		return ofArea[0], true
+	}
+	return networkStatement{}, false
+}
+
+// frrRetransmitCommand is in the text of every release, and is no default, so a running configuration shows it.
+const frrRetransmitCommand = "ip ospf retransmit-interval 1"
 
 // areaTypeCommands returns the commands that give the area its stated type in an OSPF instance.
 func (h host) areaTypeCommands(t *text, instance string) (commands []string) {

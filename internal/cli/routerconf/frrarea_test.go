@@ -39,6 +39,10 @@ func TestFRRAreaFitsWhatRuns(t *testing.T) {
 		"a subnet alone":    {ospf: normal, side: SideRouter, lan: "10.1.0.1/24", want: []string{v6, lanInArea10}},
 		"a wider statement": {ospf: normal, side: SideRouter, current: wan, lan: "10.1.0.0/24", want: []string{v6, lanInArea10}},
 		"a right statement": {ospf: normal, side: SideRouter, current: wan + lanInArea10, want: []string{v6}},
+		"gossip on another network": {
+			ospf: normal, side: SideRouter, want: []string{v6},
+			current: "interface eth0\n ip ospf retransmit-interval 1\nrouter ospf\n network 10.0.0.0/16 area 0\n network 10.5.0.0/24 area 10\n",
+		},
 		"a wrong statement": {
 			ospf: normal, side: SideRouter, current: "interface eth0\n ip address 10.1.0.1/24\n" + wan + " network 10.1.0.1/32 area 5\n",
 			want: []string{v6, " no network 10.1.0.1/32 area 5", lanInArea10},
@@ -60,9 +64,10 @@ func TestFRRAreaFitsWhatRuns(t *testing.T) {
 		}
 	}
 	o := linkOptions(FRR, SideRouter, "a1", "")
-	o.Current = wan
-	if _, err := Write(linkConfig(t, normal), o); err == nil || !strings.Contains(err.Error(), "--lan") {
-		t.Errorf("an unknown subnet gives the error %v", err)
+	for _, o.Current = range []string{wan, "router ospf\n network 10.5.0.0/24 area 10\n"} {
+		if _, err := Write(linkConfig(t, normal), o); err == nil || !strings.Contains(err.Error(), "--lan") {
+			t.Errorf("an unknown subnet gives the error %v with\n%s", err, o.Current)
+		}
 	}
 }
 

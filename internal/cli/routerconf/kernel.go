@@ -372,7 +372,7 @@ func frrInterface(t *text, h host, name, side string) {
 			t.comment(" The host is never a transit path. With stub-router, routers would ignore its VIPs too.")
 			t.line(" %s cost %d", word, maxLinkCost)
 		}
-		frrOSPFKey(t, &h.link, f)
+		frrOSPFKey(t, &h.link, f, name)
 		frrOSPFBFD(t, h, word, side)
 		if side == SideRouter && !h.needsLegacyPassive(f) {
 			t.line(" no %s passive", word)
@@ -385,10 +385,15 @@ func frrInterface(t *text, h host, name, side string) {
 	t.line("!")
 }
 
-func frrOSPFKey(t *text, l *link, f family) {
+// frrOSPFKey writes the key of an interface. A new OSPFv3 key replaces the old one, but ospfd keeps its key until that is
+// deleted, and refuses to delete a key that it lacks.
+func frrOSPFKey(t *text, l *link, f family, device string) {
 	switch {
 	case l.PasswordFile == "":
 	case f.name == "ipv4":
+		if old, _ := t.current.ospfSettings(f, device); old.key != "" && l.key != "" && old.key != l.key {
+			t.line(" no ip ospf message-digest-key 1")
+		}
 		l.writeWithKey(t, " ip ospf message-digest-key 1 md5 KEY", " ip ospf authentication message-digest")
 	case l.signsOSPF6:
 		t.comment(" FRR before 9.1 agrees on this key only with another such FRR. For other neighbours, use --no-ospf6-key.")

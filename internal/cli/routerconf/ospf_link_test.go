@@ -107,6 +107,25 @@ func TestTextSaysFirstThatItEndsAnAdjacency(t *testing.T) {
 	}
 }
 
+func TestOnlyAChangedKeyIsDeleted(t *testing.T) {
+	const removal = " no ip ospf message-digest-key 1\n"
+	cfg := linkConfig(t, securedOSPF)
+	for _, side := range []string{SideHost, SideRouter} {
+		for _, tt := range []struct {
+			old, key  string
+			isDeleted bool
+		}{{"old", "new", true}, {"old", "old", false}, {"old", "", false}, {"", "new", false}} {
+			o := linkOptions(FRR, side, "a1", tt.key)
+			o.Current = "interface eth7\n ip ospf message-digest-key 1 md5 other\n" + mustWrite(t, cfg, linkOptions(FRR, side, "a1", tt.old))
+			text := mustWrite(t, cfg, o)
+			replaces := strings.Contains(text, removal+" ip ospf message-digest-key 1 md5 "+tt.key+"\n")
+			if strings.Contains(text, removal) != tt.isDeleted || replaces != tt.isDeleted {
+				t.Errorf("%s, %+v:\n%s", side, tt, text)
+			}
+		}
+	}
+}
+
 func TestRemovalsDeleteOnlyTheBFDOfAnEarlierText(t *testing.T) {
 	o := linkOptions(FRR, SideHost, "a1", "")
 	o.Current = mustWrite(t, linkConfig(t, "bfd: {}"), o) + "interface eth7\n ip ospf bfd\n"
