@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"rhid/internal/api/control"
+	"rhid/internal/test/lab"
 	"rhid/services"
 )
 
@@ -135,13 +136,38 @@ func (d *deployment) loseHost() {
 	archive := text(d.t, d.hosts[node].file("/"), backup)
 	d.failOver(fault{
 		subject: "node:" + node, nodes: []string{node}, wait: silentHostWait, alarm: control.AlarmNodeDead, estimate: silentHost,
-		inject: func() { d.lab.Blackhole(node + ":eth1") },
+		inject: func() {
+			d.lab.Blackhole(node + ":eth1")
+			d.lab.Blackhole(node + ":eth2")
+		},
 	})
+	d.workWithout(node)
 	d.replaceHost(node)
 	writeFile(d.t, d.hosts[node].file(backup), archive, 0o600)
 	d.lab.Unblackhole(node + ":eth1")
+	d.lab.Unblackhole(node + ":eth2")
 	d.follow(restore)
+	d.must(node, "test -x push-files -a -s nftables.conf -a -s haproxy.cfg")
+	d.must("lb-sh-1", "./push-files")
 	d.failBack()
+}
+
+// workWithout does jobs while a host is dead, from another node than the usual one. The first repairs a firewall,
+// on a node that comes after the dead one in the list. Each job must work, or name the dead host.
+func (d *deployment) workWithout(dead string) {
+	const nightShift, broken = "lb-sh-1", "lb-sh-2"
+	d.closePort(broken)
+	for line, want := range map[string]string{
+		"./push-files":           "not updated: " + dead + ";",
+		"rhid keys rotate":       dead,
+		"rhid rollout --dry-run": "--skip " + dead,
+	} {
+		if out, err := d.run(nightShift, line); err == nil || !strings.Contains(err.Error(), want) {
+			d.t.Errorf("%s must fail and say %q, but: %v\n%s", line, want, err, out)
+		}
+	}
+	d.must(broken, "nft list table inet filter | grep -q 'dport 8001 '")
+	d.must(nightShift, "rhid rollout --skip "+dead)
 }
 
 // replaceHost boots a host that has only the package and the old ssh keys. The lab keeps the host's network namespace,
@@ -149,7 +175,7 @@ func (d *deployment) loseHost() {
 func (d *deployment) replaceHost(name string) {
 	old := d.hosts[name]
 	old.run(`systemctl stop --no-block rhid; systemctl kill --signal KILL rhid; systemctl stop rhid frr haproxy
-		rhid cleanup; nft delete table inet filter; cd /; tar -czf /root/ssh.tgz root/.ssh etc/ssh`)
+		rhid cleanup; nft delete table inet filter; cd /; tar -czf /root/ssh.tgz root/.ssh etc/ssh etc/hosts`)
 	sshKeys := text(d.t, old.file("/root"), "ssh.tgz")
 	if err := unix.Kill(old.pid, unix.SIGKILL); err != nil {
 		d.t.Fatal(err)
@@ -161,21 +187,25 @@ func (d *deployment) replaceHost(name string) {
 	d.hosts[name] = h
 }
 
-// loseSite silences all lines of Beijing's router. The site's nodes go on running, and hear only each other.
+// loseSite silences all lines of Beijing's routers. The site's nodes go on running, and hear only each other.
 func (d *deployment) loseSite() {
-	router := d.lab.Node("tor-bj")
+	routers := []*lab.Node{d.lab.Node("tor-bj"), d.lab.Node("tor-bj2")}
 	d.failOver(fault{
 		subject: "site:beijing", wait: lostSiteWait, alarm: control.AlarmNodeDead, estimate: silentHost,
 		nodes: slices.DeleteFunc(d.nodes(), func(node string) bool { return !strings.HasPrefix(node, "lb-bj-") }),
 		inject: func() {
-			router.Must("nft", `add table inet lost
-				add chain inet lost in { type filter hook prerouting priority 0; policy drop; }
-				add chain inet lost out { type filter hook postrouting priority 0; policy drop; }`)
+			for _, router := range routers {
+				router.Must("nft", `add table inet lost
+					add chain inet lost in { type filter hook prerouting priority 0; policy drop; }
+					add chain inet lost out { type filter hook postrouting priority 0; policy drop; }`)
+			}
 		},
 	})
-	router.Must("nft", "delete table inet lost")
+	for _, router := range routers {
+		router.Must("nft", "delete table inet lost")
+	}
+	for _, router := range routers {
+		d.network.AwaitWAN(router.Name)
+	}
 	d.failBack()
 }
-
-// job returns a section of the jobs page.
-func (d *deployment) job(heading string) string { return d.section(d.page(jobsPage), heading) }

@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"rhid/internal/test/banklab"
 	"rhid/internal/test/lab"
 )
 
@@ -33,10 +34,11 @@ const (
 type deployment struct {
 	*reader
 
-	whole    *testing.T // The reader reports to the current step instead.
-	variant  []string   // the words in a page's "only" comments that apply
-	deb      string     // this tree's package
-	routers  []string
+	whole    *testing.T       // The reader reports to the current step instead.
+	variant  []string         // the words in a page's "only" comments that apply
+	deb      string           // this tree's package
+	network  *banklab.Network // nil in the case study
+	routers  []siteRouter
 	branches []string // the clients' machines
 	began    time.Time
 	pager    *pager
@@ -76,10 +78,11 @@ func TestProductionPage(t *testing.T) {
 // startFreshHosts starts the machines of the page, and any further hosts. Each has the package deb in /root.
 func startFreshHosts(t *testing.T, protocol, deb string, more ...string) *deployment {
 	t.Helper()
-	r := startWAN(t, wanSettings{BGP: protocol == "BGP", NetworkRouter: "tor-sh"})
-	d := newDeployment(r, deb, append(more, "lb-bj-1", "lb-bj-2", "lb-sh-1", "lb-sh-2"))
+	network := banklab.Start(t, banklab.Protocol(strings.ToLower(protocol)))
+	d := newDeployment(&reader{t: t, lab: network.Lab}, deb, append(more, banklab.Nodes()...))
+	d.network = network
 	d.variant = []string{"fresh", protocol}
-	d.routers = []string{"tor-bj", "tor-sh", "branch-bj", "branch-sh"}
+	d.routers = []siteRouter{{"tor-bj", "10.1.0.2"}, {"tor-bj2", "10.1.0.3"}, {"tor-sh", "10.2.0.2"}, {"tor-sh2", "10.2.0.3"}}
 	d.branches = []string{"client-bj", "client-sh"}
 	return d
 }
@@ -89,6 +92,7 @@ func startCaseStudy(t *testing.T, deb string) *deployment {
 	r := &reader{t: t, lab: lab.Start(t, "testdata/bank/bank.clab.yml", lab.Options{})}
 	d := newDeployment(r, deb, []string{"lb-bj-1", "lb-bj-2", "lb-bj-3", "lb-bj-4", "lb-sh-1"})
 	d.variant = []string{"running", "BGP"}
+	d.routers = []siteRouter{{"tor-bj", "10.1.0.1"}, {"tor-sh", "10.2.0.1"}}
 	d.branches = []string{"client"}
 	setup, _ := d.cut(text(t, ".", twoDataCentresPage), "## Ask what a failure would do")
 	d.read(setup)
@@ -98,13 +102,15 @@ func startCaseStudy(t *testing.T, deb string) *deployment {
 func newDeployment(r *reader, deb string, nodes []string) *deployment {
 	r.t.Helper()
 	d := &deployment{reader: r, whole: r.t, deb: deb, began: time.Now()}
-	r.update = false // The pages have one text for several variants.
 	r.hasEchoServers = true
 	r.bootProxies(deb, append(nodes, monitorHost)...)
 	d.must(monitorHost, "systemctl stop haproxy")
 	writeFile(r.t, d.hosts[operatorHost].file("/root/.ssh/config"), sshConfig+sharedConnections, 0o600)
-	names := d.must(operatorHost, "grep '^10.* lb-' /etc/hosts") + "127.0.0.1 pager.bank.example mail.bank.example\n"
-	d.must(monitorHost, fmt.Sprintf("echo '%s' >>/etc/hosts", names))
+	names := "127.0.0.1 pager.bank.example mail.bank.example\n"
+	for _, node := range nodes { // Prometheus is not on the management network.
+		names += d.hosts[node].addressOn("eth1") + " " + node + "\n"
+	}
+	d.must(monitorHost, fmt.Sprintf("sed -i '/ lb-/d' /etc/hosts; echo '%s' >>/etc/hosts", names))
 	d.pager = startPager(r.t, r.lab.Node(monitorHost))
 	return d
 }
@@ -155,12 +161,31 @@ func (d *deployment) setupSteps() string {
 var (
 	codeBlock     = regexp.MustCompile("(?ms)^```([^\n]*)\n(.*?\n)```")
 	wholeFile     = regexp.MustCompile(`^# (/\S+)\n`)
-	onEveryRouter = regexp.MustCompile(`(?m)^router(# (?:.*\\\n)*.*\n)`)
+	forEachRouter = regexp.MustCompile(`(?s)<!-- for each router -->(.*?)<!-- end -->`)
 )
 
-// follow carries out a part of a page. Besides what the reader does, it writes whole files, and enters a command on every router.
+// siteRouter is a router of a data centre, with its address on the nodes' LAN.
+type siteRouter struct{ name, address string }
+
+func (r siteRouter) isIn(site string) bool { return strings.HasPrefix(r.name, "tor-"+site) }
+
+// adapt changes commands for tor-bj into those for this router.
+func (r siteRouter) adapt(commands string) string {
+	if r.isIn("sh") {
+		commands = strings.NewReplacer("--node lb-bj-1", "--node lb-sh-1", "10.1.0.0/24", "10.2.0.0/24").Replace(commands)
+	}
+	return strings.NewReplacer("tor-bj", r.name, "10.1.0.2", r.address).Replace(commands)
+}
+
+// follow carries out a part of a page. Besides what the reader does, it writes whole files, and repeats steps for each router.
 func (d *deployment) follow(steps string) {
 	d.t.Helper()
+	steps = forEachRouter.ReplaceAllStringFunc(steps, func(commands string) (all string) {
+		for _, router := range d.routers {
+			all += router.adapt(commands)
+		}
+		return all
+	})
 	for _, block := range codeBlock.FindAllStringSubmatch(steps, -1) {
 		if file := wholeFile.FindStringSubmatch(block[2]); file != nil {
 			host := operatorHost
@@ -170,7 +195,7 @@ func (d *deployment) follow(steps string) {
 			writeFile(d.t, d.hosts[host].file(file[1]), block[2], 0o644)
 			continue
 		}
-		d.read(onEveryRouter.ReplaceAllString(block[0], strings.Join(d.routers, "${1}")+"${1}"))
+		d.read(block[0])
 	}
 }
 

@@ -33,6 +33,11 @@ type expectations struct {
 	successors   map[string][]string      // the nodes at which rhid has predicted that a service will run, besides its main node
 	unnamedMoves []string                 // the services for which a dry run has predicted a move, but not its destination
 	needsPerson  bool
+
+	// networkWait is how long the network itself may make the clients of any service wait, each time.
+	networkWait time.Duration
+	// mayVisit says where rhid may take a service without a prediction. The terminals of a service that goes there may be lost.
+	mayVisit func(s bankService, node string) bool
 }
 
 // step runs an action as a subtest, and judges it. A failure ends the whole test only if the services are not at home afterwards.
@@ -74,7 +79,7 @@ func (d *deployment) judge() {
 		d.logf("%s: %d new connections were served by %v, and %d failed; outages: %v",
 			s.name, met.served, met.nodes, len(met.failures), met.outages)
 		d.judgeNewConnections(s, met)
-		d.judgeTerminals(s)
+		d.judgeTerminals(s, met)
 		d.judgeMoves(s, met)
 		for node, report := range reports {
 			d.judgeReport(s, met, node, reportedOutages(report, s.name, window))
@@ -98,15 +103,21 @@ func (d *deployment) judgeNewConnections(s *watchedService, met experience) {
 			d.t.Errorf("%s: the fault cost %v, want an outage of up to %v", s.name, outage, limit)
 		}
 	}
-	lost := slices.DeleteFunc(slices.Clone(met.failures), func(a lab.Attempt) bool { return outage.contains(a.Start) })
+	isExcused := func(a lab.Attempt) bool {
+		return outage.contains(a.Start) || slices.ContainsFunc(met.outages, func(p period) bool {
+			return p.contains(a.Start) && p.length() <= d.expected.networkWait
+		})
+	}
+	lost := slices.DeleteFunc(slices.Clone(met.failures), isExcused)
 	if len(lost) > 0 {
 		d.t.Errorf("%s: %d new connections failed without a fault, such as %+v", s.name, len(lost), lost[0])
 	}
 }
 
-func (d *deployment) judgeTerminals(s *watchedService) {
+func (d *deployment) judgeTerminals(s *watchedService, met experience) {
+	hasVisited := d.expected.mayVisit != nil && len(met.nodes) > 1
 	for _, group := range s.terminals {
-		if result := group.Stop(); result.Losses() > 0 && !group.mayLose {
+		if result := group.Stop(); result.Losses() > 0 && !group.mayLose && !hasVisited {
 			d.t.Errorf("%s: %s lost connections whose proxy kept running: %v; %v", s.name, group.branch, result, result.Lost)
 		}
 	}
@@ -121,7 +132,10 @@ func (d *deployment) judgeMoves(s *watchedService, met experience) {
 		return
 	}
 	predicted := slices.Compact(slices.Sorted(slices.Values(append(d.expected.successors[s.name], s.main))))
-	if met.served > 0 && !slices.Equal(met.nodes, predicted) {
+	visited := slices.DeleteFunc(slices.Clone(met.nodes), func(node string) bool {
+		return d.expected.mayVisit != nil && !slices.Contains(predicted, node) && d.expected.mayVisit(s.bankService, node)
+	})
+	if met.served > 0 && !slices.Equal(visited, predicted) {
 		d.t.Errorf("%s: rhid predicted that it runs on %v, but the clients met %v", s.name, predicted, met.nodes)
 	}
 }
@@ -283,7 +297,8 @@ func (d *deployment) foreseeCommand(host, line string) (check func()) {
 		d.foreseeFailure(drain[1])
 	}
 	if strings.HasPrefix(line, "rhid rollout") {
-		return d.foreseeRollout(host, line)
+		rollout, _, _ := strings.Cut(line, " && ")
+		return d.foreseeRollout(host, rollout)
 	}
 	return func() {}
 }

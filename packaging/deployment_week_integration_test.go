@@ -3,7 +3,9 @@
 package packaging
 
 import (
+	"cmp"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -54,24 +56,50 @@ func (d *deployment) runWeek() {
 	d.step("add a service", d.addService)
 	d.step("retire a service", d.retireService)
 	d.step("add a node", d.addNode)
-	d.step("retire a node", func() {
-		d.undoChanges(d.job("Add a node"))
-		d.follow(d.job("Retire a node"))
-	})
-	for _, node := range d.nodes() {
-		d.step("patch "+node, func() {
-			d.allowLossesAt(node)
-			d.follow(strings.ReplaceAll(d.job("Patch and reboot a node"), "lb-bj-2", node))
-		})
-	}
+	d.step("retire a node", d.retireNode)
 	d.step("renew the certificate and the gossip key", d.renewKeys)
 	d.step("renew the routers' password", d.renewPassword)
 
 	d.step("a proxy dies", d.killProxy)
 	d.step("a standby's firewall loses a port", d.blockStandby)
 	d.step("a host dies", d.loseHost)
+
+	// That step had the last job. Everything now comes back with what was saved.
+	for _, node := range d.nodes() {
+		d.step("patch "+node, func() { d.patch(node) })
+	}
+	d.restartRouters()
+
+	d.step("the gateway loses its power", d.powerGatewayOff)
+	d.step("the gateway loses its routes", d.stopGatewaysRouting)
+	d.step("an old appliance announces a VIP", d.announceFromAppliance)
 	d.step("a site is lost and returns", d.loseSite)
 	d.step("every firewall loses a port", d.closePortEverywhere)
+	d.step("the acceptance run", d.runAcceptance)
+}
+
+// job returns a section of the jobs page, for Beijing.
+func (d *deployment) job(heading string) string {
+	return d.withRouterUpdates(d.section(d.page(jobsPage), heading), "bj")
+}
+
+var updateRouters = regexp.MustCompile(`<!-- (?:with (\w+), )?update the routers(?: with (\S+))? -->`)
+
+// withRouterUpdates writes out the commands for a site's routers, where a job only refers to them.
+func (d *deployment) withRouterUpdates(steps, site string) string {
+	return updateRouters.ReplaceAllStringFunc(steps, func(mark string) (all string) {
+		parts := updateRouters.FindStringSubmatch(mark)
+		if variant := parts[1]; variant != "" && !slices.Contains(d.variant, variant) {
+			return ""
+		}
+		commands := strings.ReplaceAll(d.section(d.page(jobsPage), "Update a router"), "--secrets", cmp.Or(parts[2], "--secrets"))
+		for _, router := range d.routers {
+			if router.isIn(site) {
+				all += router.adapt(commands)
+			}
+		}
+		return all
+	})
 }
 
 func (d *deployment) upgrade() {
@@ -104,6 +132,26 @@ func (d *deployment) addNode() {
 	}
 }
 
+// retireNode also searches the retired host for the cluster's secrets.
+func (d *deployment) retireNode() {
+	secrets := d.must(operatorHost, "cat /etc/rhid/*.password /etc/rhid/viewer.token; tail -n 1 /var/lib/rhid/gossip.keys; "+
+		"sed -n 2p /etc/rhid/web.key")
+	search := "grep -rlsF -e " + strings.Join(strings.Fields(secrets), " -e ") + " /etc /root /run /tmp /var/lib/rhid* /var/log/frr"
+	if d.hosts[spareHost].ask(search) == "" {
+		d.t.Error("the search finds no secret on a running node")
+	}
+	d.undoChanges(d.job("Add a node"))
+	d.follow(d.job("Retire a node"))
+	if files := d.hosts[spareHost].ask(search); files != "" {
+		d.t.Errorf("the retired host still has a live secret in:\n%s", files)
+	}
+}
+
+func (d *deployment) patch(node string) {
+	d.allowLossesAt(node)
+	d.follow(strings.ReplaceAll(d.job("Patch and reboot a node"), "lb-bj-2", node))
+}
+
 func (d *deployment) retireService() {
 	d.stopClients("cards")
 	d.undoChanges(d.job("Add a service"))
@@ -123,13 +171,14 @@ func (d *deployment) renewKeys() {
 }
 
 func (d *deployment) renewPassword() {
-	create, inBeijing := d.cut(d.job("Renew the routers' password"), "### In each site")
+	create, inBeijing := d.cut(d.section(d.page(jobsPage), "Renew the routers' password"), "### In each site")
+	inShanghai := strings.NewReplacer("lb-bj-1#", "lb-bj-1#", "-bj", "-sh", "beijing", "shanghai").Replace(inBeijing)
 	d.follow(create)
-	d.follow(inBeijing)
-	d.follow(strings.NewReplacer("lb-bj-1#", "lb-bj-1#", "-bj", "-sh", "beijing", "shanghai", "10.1.0.", "10.2.0.").Replace(inBeijing))
+	d.follow(d.withRouterUpdates(inBeijing, "bj"))
+	d.follow(d.withRouterUpdates(inShanghai, "sh"))
 	password := strings.TrimSpace(d.must(operatorHost, "cat change/*.password && rm change/*.password"))
-	for _, router := range []string{"tor-bj", "tor-sh"} {
-		d.must(router, "vtysh -c 'show running-config' | grep -q "+password)
+	for _, router := range d.routers {
+		d.must(router.name, "vtysh -c 'show running-config' | grep -q "+password)
 	}
 	for _, node := range d.nodes() {
 		d.must(node, "grep -q "+password+" /etc/rhid/*.password")

@@ -24,16 +24,12 @@ func TestOSPFPage(t *testing.T) {
 type wanSettings struct {
 	BGP        bool // instead of OSPF, and for IPv4 only
 	SlowTimers bool // OSPF keeps hello 10 and dead 40
-
-	// NetworkRouter names a router that has network statements and passive-interface default.
-	NetworkRouter string
 }
 
 // wanRouter is the input of testdata/ospf/wan.conf.tmpl.
 type wanRouter struct {
 	wanSettings
 
-	Name     string
 	ID       string
 	ASN      int
 	IsBranch bool
@@ -87,7 +83,6 @@ func startWAN(t *testing.T, settings wanSettings) *reader {
 	wan := template.Must(template.ParseFiles("testdata/ospf/wan.conf.tmpl"))
 	for name, router := range wanRouters() {
 		router.wanSettings = settings
-		router.Name = name
 		var conf strings.Builder
 		if err := wan.Execute(&conf, router); err != nil {
 			t.Fatal(err)

@@ -14,8 +14,8 @@ import (
 	"rhid/internal/api/control"
 )
 
-// TestSchedulesAndAcceptancePages builds M+N over OSPF, with keep_connections, and follows both pages on it.
-func TestSchedulesAndAcceptancePages(t *testing.T) {
+// TestSchedulesPage builds M+N over OSPF, with keep_connections, and follows the page on it.
+func TestSchedulesPage(t *testing.T) {
 	t.Parallel()
 	dist := buildPackages(t, "package")
 	r := startTwoSites(t, one(t, filepath.Join(dist, "*.deb")), wanSettings{})
@@ -29,7 +29,6 @@ func TestSchedulesAndAcceptancePages(t *testing.T) {
 	r.skipDuringFreeze(page)
 	r.failAndRepeatDrill(page)
 	t.Log(r.hosts["lb-bj-2"].drillLog())
-	r.runAcceptance()
 }
 
 // awaitCalm waits until every service is up, and no node has an alarm.
@@ -130,41 +129,4 @@ func (r *reader) failAndRepeatDrill(page string) {
 		r.t.Errorf("the repeated drill: %+v", report)
 	}
 	r.awaitCalm()
-}
-
-// runAcceptance follows the acceptance page, with shorter drills. Every service must have run on each of its standbys.
-func (r *reader) runAcceptance() {
-	first := r.hosts["lb-bj-1"]
-	for _, client := range []string{"client-bj", "client-sh"} {
-		r.lab.Node(client).WriteFile("/usr/local/bin/rhid", text(r.t, first.file("/usr/bin"), "rhid"))
-		r.must(client, "chmod +x /usr/local/bin/rhid")
-	}
-	page := strings.ReplaceAll(text(r.t, "..", "docs/how-to/acceptance.md"), "--for 15s", "--for 5s")
-	before, after, _ := strings.Cut(page, "<!-- the files are copied -->")
-	r.t.Cleanup(func() {
-		if r.t.Failed() {
-			r.t.Log(first.ask("cat /root/acceptance/*.txt"))
-		}
-	})
-	r.read(before)
-	for _, name := range []string{"tor-bj", "tor-sh", "client-bj", "client-sh"} {
-		for _, file := range strings.Fields(r.must(name, "ls *.txt")) {
-			writeFile(r.t, first.file("/root/acceptance/"+file), r.must(name, "cat "+file), 0o644)
-		}
-	}
-	r.read(after)
-	report := text(r.t, first.file("/root"), "acceptance-report.txt")
-	r.t.Log(first.run("grep -E '^(==|Drill of|RTO of|Injected|  takeover|outages|held conn|[0-9]+ problem|WARN)' /root/acceptance-report.txt"))
-	takeovers := map[string]bool{}
-	for _, m := range regexp.MustCompile(`(?s)Service (\w+): RTO met.*?takeover +\S+ s +by (\S+)`).FindAllStringSubmatch(report, -1) {
-		takeovers[m[1]+" on "+m[2]] = true
-	}
-	if len(takeovers) != 12 {
-		r.t.Errorf("want each of 4 services on each of 3 standbys, got %v", takeovers)
-	}
-	for part, want := range map[string]int{"\nLinux lb-": 4, "\nFRRouting ": 2, "\noutages: ": 8} {
-		if got := strings.Count(report, part); got != want {
-			r.t.Errorf("the report has %q %d times, want %d", part, got, want)
-		}
-	}
 }

@@ -3,6 +3,7 @@
 package packaging
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"path/filepath"
@@ -11,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/google/go-cmp/cmp"
+	gocmp "github.com/google/go-cmp/cmp"
 
 	"rhid/internal/api/control"
 	"rhid/internal/test/lab"
@@ -40,22 +41,34 @@ func startTutorial(t *testing.T, deb string, hosts ...string) *reader {
 	return r
 }
 
-// bootProxies boots hosts that run HAProxy as Debian installs it, and lets lb-bj-1 find the others by name.
-// Each host reaches a stand-in of its own for the servers in 10.9.1.0/24, so that an answer names the host that it came through.
+// bootProxies boots hosts that run HAProxy as Debian installs it, and lets them find each other by name.
+// Each host reaches a stand-in of its own for the servers in 10.9.0.0/22, so that an answer names the host that it came through.
 func (r *reader) bootProxies(deb string, names ...string) {
 	r.t.Helper()
 	r.hosts = bootWithSSH(r.t, r.lab, deb, names...)
-	for name, h := range r.hosts {
-		h.network.Must("ip", "route", "add", "local", "10.9.1.0/24", "dev", "lo")
+	for _, h := range r.hosts {
+		h.network.Must("ip", "route", "add", "local", "10.9.0.0/22", "dev", "lo")
 		if r.hasEchoServers {
 			h.network.Serve(":9000")
 		} else {
 			h.network.ServeHTTP(":9000")
 		}
 		h.startHAProxy()
-		address, _, _ := strings.Cut(h.run("ip -4 -br address show dev eth1 | awk '{print $3}'"), "/")
-		r.hosts["lb-bj-1"].run("echo " + address + " " + name + " >>/etc/hosts")
 	}
+	// Operators log in by the management link eth2, where there is one.
+	var addresses strings.Builder
+	for name, h := range r.hosts {
+		fmt.Fprintln(&addresses, cmp.Or(h.addressOn("eth2"), h.addressOn("eth1")), name)
+	}
+	for _, h := range r.hosts {
+		h.run(fmt.Sprintf("echo '%s' >>/etc/hosts", &addresses))
+	}
+}
+
+// addressOn returns the host's IPv4 address on a device, or "".
+func (h *host) addressOn(device string) string {
+	address, _, _ := strings.Cut(h.ask("ip -4 -br address | awk '$1 ~ /^"+device+"(@|$)/ {print $3}'"), "/")
+	return address
 }
 
 // startHAProxy starts Debian's unit. That needs /dev/log and a directory in /run, which a whole boot would make.
@@ -181,7 +194,7 @@ func (r *reader) enter(host, line, shown string) string {
 		}
 		last = r.timeless(printed)
 		if !readOnly || time.Since(began) > startWait {
-			r.t.Fatalf("%s# %s: %v; printed (-page +here):\n%s", host, line, err, cmp.Diff(shown, printed)+whole)
+			r.t.Fatalf("%s# %s: %v; printed (-page +here):\n%s", host, line, err, gocmp.Diff(shown, printed)+whole)
 		}
 		time.Sleep(time.Second)
 	}
@@ -202,8 +215,8 @@ func (r *reader) timeless(text string) string {
 }
 
 var (
-	toRouter   = regexp.MustCompile(`^scp \S+ (tor|router)[a-z-]*:$`)
-	fromRouter = regexp.MustCompile(`^scp tor[a-z-]*:\S+ \.$`)
+	toRouter   = regexp.MustCompile(`^scp \S+ (tor|router)[a-z0-9-]*:$`)
+	fromRouter = regexp.MustCompile(`^scp tor[a-z0-9-]*:\S+ \.$`)
 )
 
 // run runs a command as root in /root. It emulates scp with routers, which have no sshd, their sysctl, a reboot,
@@ -224,7 +237,11 @@ func (r *reader) run(host, line string) (string, error) {
 		r.restartRhid(n)
 		return "", nil
 	case words[0] == "sysctl":
-		for _, setting := range words[2:] {
+		settings := words[2:]
+		if words[1] == "-qp" {
+			settings = strings.Fields(r.must(host, "cat "+words[2]))
+		}
+		for _, setting := range settings {
 			key, value, _ := strings.Cut(setting, "=")
 			n.Sysctl(key, value)
 		}
@@ -242,7 +259,7 @@ func (r *reader) run(host, line string) (string, error) {
 	}
 	if strings.HasPrefix(line, "vtysh -f") {
 		// The page omits vtysh's progress lines. Its complaints contain "% " and may exit 0.
-		out, err := n.Run("sh", "-c", "cd /root && "+line+" 2>&1")
+		out, err := n.Run("sh", "-c", "exec 2>&1; cd /root && "+line)
 		if err == nil && strings.Contains(out, "% ") {
 			err = fmt.Errorf("vtysh reported an error: %s", out)
 		}

@@ -155,8 +155,8 @@ func validateTemplate(text string) error {
 
 // others are the programs besides rhid that the manual calls.
 var others = regexp.MustCompile(
-	`^(\./\S+|\(umask|apt|cat|chmod|chown|cp|curl|echo|for|go|install|journalctl|ip|make|nft|openssl|reboot|rm|scp|ssh|sudo|sysctl|` +
-		`systemctl|tar|touch|vtysh)\s`)
+	`^(\./\S+|\(umask|apt|cat|chmod|chown|cp|curl|echo|for|go|install|journalctl|ip|make|nft|openssl|printf|reboot|rm|scp|ssh|sudo|` +
+		`sysctl|systemctl|tar|touch|vtysh)\s`)
 
 // validateShell reports invalid rhid commands and unknown programs.
 func validateShell(t *testing.T, text string) error {

@@ -1,6 +1,5 @@
 # The machines of docs/getting-started/ospf.md, before anything of rhid is on them. Each branch has a line to each data
 # centre, and a fifth line joins the data centres. The test loads wan.conf.tmpl into the four routers.
-# The production page and its jobs also use monitor and lb-bj-3.
 name: ospf
 topology:
   defaults:
@@ -29,8 +28,6 @@ topology:
         - ip addr add fd00:4::2/64 dev eth1
         - ip route add default via 10.4.0.1
         - ip route add default via fd00:4::1
-    monitor:
-      exec: [ip addr add 10.5.0.2/24 dev eth1, ip route add default via 10.5.0.1]
     branch-bj:
       sysctls: {net.ipv4.ip_forward: 1, net.ipv6.conf.all.forwarding: 1}
       exec:
@@ -38,7 +35,6 @@ topology:
         - ip addr add fd00:3::1/64 dev eth1
         - ip addr add 10.0.1.2/30 dev eth2
         - ip addr add 10.0.4.2/30 dev eth3
-        - ip addr add 10.5.0.1/24 dev eth4
         - sed -i -E 's/^(ospfd|ospf6d|bfdd)=no/\1=yes/' /etc/frr/daemons
         - sed -i -E 's/^(bgpd|bfdd)=no/\1=yes/' /etc/frr/daemons
         - sed -i 's/^zebra_options=./&--v6-rr-semantics /' /etc/frr/daemons
@@ -60,7 +56,6 @@ topology:
         - ip link add lan up mtu 1500 type bridge mcast_snooping 0
         - ip link set eth1 master lan
         - ip link set eth2 master lan
-        - ip link set eth3 master lan
         - ip addr add 10.1.0.1/24 dev lan
         - ip addr add fd00:1::1/64 dev lan
         - ip addr add 10.0.0.1/30 dev eth5
@@ -97,8 +92,6 @@ topology:
         - ip addr add fd00:1::12/64 dev eth1
         - ip route add default via 10.1.0.1
         - ip route add default via fd00:1::1
-    lb-bj-3:
-      exec: [ip addr add 10.1.0.13/24 dev eth1, ip route add default via 10.1.0.1]
     lb-sh-1:
       exec:
         - ip addr add 10.2.0.11/24 dev eth1
@@ -114,7 +107,6 @@ topology:
   links:
     - {endpoints: ["client-bj:eth1", "branch-bj:eth1"], mtu: 1500}
     - {endpoints: ["client-sh:eth1", "branch-sh:eth1"], mtu: 1500}
-    - {endpoints: ["monitor:eth1", "branch-bj:eth4"], mtu: 1500}
     - {endpoints: ["tor-bj:eth5", "tor-sh:eth5"], mtu: 1500}
     - {endpoints: ["branch-bj:eth2", "tor-bj:eth6"], mtu: 1500}
     - {endpoints: ["branch-sh:eth2", "tor-sh:eth6"], mtu: 1500}
@@ -122,6 +114,5 @@ topology:
     - {endpoints: ["branch-bj:eth3", "tor-sh:eth7"], mtu: 1500}
     - {endpoints: ["lb-bj-1:eth1", "tor-bj:eth1"], mtu: 1500}
     - {endpoints: ["lb-bj-2:eth1", "tor-bj:eth2"], mtu: 1500}
-    - {endpoints: ["lb-bj-3:eth1", "tor-bj:eth3"], mtu: 1500}
     - {endpoints: ["lb-sh-1:eth1", "tor-sh:eth1"], mtu: 1500}
     - {endpoints: ["lb-sh-2:eth1", "tor-sh:eth2"], mtu: 1500}

@@ -1,0 +1,43 @@
+//go:build integration
+
+package packaging
+
+import (
+	"regexp"
+	"strings"
+)
+
+// runAcceptance follows the acceptance page, with shorter drills. Every service must have run on each of its standbys.
+func (d *deployment) runAcceptance() {
+	d.expected.mayVisit = func(bankService, string) bool { return true }
+	d.expected.outageLimits[pos.name] = silentHostWait // The page shuts its node's port.
+	first := d.hosts[operatorHost]
+	page := strings.ReplaceAll(text(d.t, "..", "docs/how-to/acceptance.md"), "--for 15s", "--for 5s")
+	before, after := d.cut(page, "<!-- the files are copied -->")
+	defer func() {
+		if d.t.Failed() {
+			d.t.Log(first.ask("cat /root/acceptance/*.txt"))
+		}
+	}()
+	d.read(before)
+	for _, name := range []string{"tor-bj", "tor-bj2", "tor-sh", "tor-sh2", "client-bj", "client-sh"} {
+		for _, file := range strings.Fields(d.must(name, "ls *.txt")) {
+			writeFile(d.t, first.file("/root/acceptance/"+file), d.must(name, "cat "+file), 0o644)
+		}
+	}
+	d.read(after)
+	report := text(d.t, first.file("/root"), "acceptance-report.txt")
+	d.t.Log(first.run("grep -E '^(==|Drill of|RTO of|Injected|  takeover|outages|held conn|[0-9]+ problem|WARN)' /root/acceptance-report.txt"))
+	takeovers := map[string]bool{}
+	for _, m := range regexp.MustCompile(`(?s)Service (\w+): RTO met.*?takeover +\S+ s +by (\S+)`).FindAllStringSubmatch(report, -1) {
+		takeovers[m[1]+" on "+m[2]] = true
+	}
+	if len(takeovers) != 12 {
+		d.t.Errorf("want each of 4 services on each of 3 standbys, got %v", takeovers)
+	}
+	for part, want := range map[string]int{"\nLinux lb-": 4, "\nFRRouting ": 4, "\noutages: ": 8} {
+		if got := strings.Count(report, part); got != want {
+			d.t.Errorf("the report has %q %d times, want %d", part, got, want)
+		}
+	}
+}

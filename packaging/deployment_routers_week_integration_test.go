@@ -1,0 +1,128 @@
+//go:build integration
+
+package packaging
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"rhid/internal/api/control"
+	"rhid/internal/test/banklab"
+)
+
+// This file has the week's steps in which routers come and go.
+
+const (
+	gateway = "tor-bj"
+	// vrrpWait is three advertisements and the backup's skew, and the client's next SYN.
+	vrrpWait = 3700*time.Millisecond + time.Second
+	// ospfRepairWait is what OSPF needs after an LSA was lost: a retransmission, and an SPF run at the default timers.
+	ospfRepairWait = 2500 * time.Millisecond
+	// stalledRouterWait is twice loss_time. A router's fault that lasts longer lets the other site serve.
+	stalledRouterWait = 4 * time.Second
+	// mutedSiteWait is the longest wait when a site's gateway has no routes.
+	mutedSiteWait = 10 * time.Second
+)
+
+// isInOtherSite reports whether a node is outside the LAN of the service's main node.
+func isInOtherSite(s bankService, node string) bool {
+	return strings.Contains(node, "-bj-") != strings.Contains(s.main, "-bj-")
+}
+
+// restartRouters stops and starts each router. In Beijing, each stop is that of OSPF's designated router,
+// and those stops are repeated with slower routers.
+func (d *deployment) restartRouters() {
+	for _, router := range []string{"tor-sh2", "tor-sh", "tor-bj2", "tor-bj"} {
+		d.step("restart "+router, func() { d.restartRouter(router, 0) })
+	}
+	if d.network.Protocol != banklab.OSPF {
+		return
+	}
+	for _, delay := range []time.Duration{time.Second, 4 * time.Second} {
+		for _, router := range []string{"tor-bj2", "tor-bj"} {
+			d.step(fmt.Sprintf("restart %s with routes %v late", router, delay), func() { d.restartRouter(router, delay) })
+		}
+	}
+}
+
+// restartRouter also checks that the router comes back with the configuration that it had.
+func (d *deployment) restartRouter(router string, lanDelay time.Duration) {
+	const configuration = "vtysh -c 'show running-config' | sort"
+	before := d.must(router, configuration)
+	if d.network.Protocol == banklab.OSPF {
+		d.expected.networkWait = lanDelay + ospfRepairWait
+	}
+	if d.expected.networkWait > stalledRouterWait {
+		d.expected.mayVisit = isInOtherSite
+	}
+	d.network.StopRouter(router, lanDelay)
+	d.logf("%s has stopped", router)
+	time.Sleep(mutedSiteWait) // Whatever rhid makes of the stop, it does so by then.
+	d.network.StartRouter(router)
+	d.awaitServicesAtHome()
+	if diff := cmp.Diff(before, d.must(router, configuration)); diff != "" {
+		d.t.Errorf("%s came back with another configuration (-before +after):\n%s", router, diff)
+	}
+}
+
+// powerGatewayOff lets VRRP move the gateway, and back. The router preempts when it boots, perhaps before it has routes.
+func (d *deployment) powerGatewayOff() {
+	d.expected.networkWait = vrrpWait
+	d.network.PowerOff(gateway)
+	d.logf("the gateway is off")
+	time.Sleep(pageWait)
+	d.network.PowerOn(gateway)
+	d.logf("the gateway has booted")
+	d.network.AwaitWAN(gateway)
+	d.lab.WaitFor("the preemption", faultWait, func() bool { return d.network.IsGateway(gateway) })
+}
+
+// stopGatewaysRouting leaves the hosts with a gateway that forwards nothing, while the other router brings clients in.
+// No command brings the services back.
+func (d *deployment) stopGatewaysRouting() {
+	d.expected.networkWait = mutedSiteWait
+	d.expected.mayVisit = isInOtherSite
+	d.network.StopRouting(gateway)
+	d.logf("the gateway has no routes")
+	time.Sleep(time.Minute)
+	if !d.network.IsGateway(gateway) {
+		d.t.Error("the gateway has lost its VRRP address")
+	}
+	d.logf("before the repair:\n%s", d.hosts[operatorHost].ask("rhid status"))
+	d.network.StartRouting(gateway)
+	d.network.AwaitWAN(gateway)
+	d.awaitServicesAtHome()
+}
+
+// awaitServicesAtHome waits for the fail-back policy.
+func (d *deployment) awaitServicesAtHome() {
+	d.hosts[operatorHost].until("the services are on their main nodes", func() bool {
+		return d.servicesAway(d.hosts[operatorHost].status()) == ""
+	})
+}
+
+// announceFromAppliance has a device announce the VIP of atm from its loopback. It draws clients, and refuses them.
+func (d *deployment) announceFromAppliance() {
+	const appliance, vip = "tor-bj2", "10.255.0.10/32"
+	const statement = "vtysh -c configure -c 'router ospf' -c '%snetwork " + vip + " area 10'"
+	isOSPF := d.network.Protocol == banklab.OSPF // With BGP, the router redistributes its addresses.
+	d.allowLossesAt(atm.main)
+	began := time.Now()
+	d.must(appliance, "ip address add "+vip+" dev lo")
+	if isOSPF {
+		d.must(appliance, fmt.Sprintf(statement, ""))
+	}
+	d.awaitPage(time.Minute)
+	if !d.hasAlarm(operatorHost, control.AlarmStranger) {
+		d.t.Errorf("no alarm names the stranger:\n%s", d.hosts[operatorHost].ask("rhid status"))
+	}
+	if isOSPF {
+		d.must(appliance, fmt.Sprintf(statement, "no "))
+	}
+	d.must(appliance, "ip address delete "+vip+" dev lo")
+	d.expected.outageLimits[atm.name] = time.Since(began) + mutedSiteWait // "until you act"
+	d.awaitServicesAtHome()
+}
