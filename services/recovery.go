@@ -4,6 +4,8 @@ package services
 type Recovery struct {
 	FailedCheck Outage `json:"failed_check"` // the service fails, and its host goes on running
 	SilentHost  Outage `json:"silent_host"`  // the host stops, and its routers keep their carrier
+	// AfterMoveMS is how much longer either outage can last just after another move, in milliseconds. It is 0 without OSPF.
+	AfterMoveMS int64 `json:"after_move_ms,omitempty"`
 }
 
 // Outage is the expected outage at a client after one kind of fault.

@@ -287,6 +287,11 @@ func printRecovery(w page, effects []services.Effect) {
 		w.say("expected outage of %s at a client:", prose.List(shared.names, maxListedRows))
 		printOutage(w, "failed health check", shared.FailedCheck)
 		printOutage(w, "silent host", shared.SilentHost)
+		if shared.AfterMoveMS > 0 {
+			w.say("  just after another move: up to %.1f s more, because OSPF routers drop an update that follows sooner (kernel.spacing)",
+				float64(shared.AfterMoveMS)/1000)
+			w.say("  not included: the routers' own SPF delay, and up to 10 s if they drop an LSA; faster timers on the routers shorten both")
+		}
 	}
 }
 
