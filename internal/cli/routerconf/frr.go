@@ -21,7 +21,7 @@ func frrBGP(t *text, r router) {
 	frrFilters(t, r)
 	frrBFDProfiles(t, r)
 	t.line("!\nrouter bgp %d", r.asn)
-	t.routerWide("keep FRR 8.4 from losing a withdrawal to a neighbour that has just come up", " coalesce-time 0")
+	t.routerWide("optional, to keep FRR 8.4 from losing a withdrawal to a neighbour that has just come up", " coalesce-time 0")
 	t.compareMED(r, " bgp always-compare-med")
 	if r.multipath && r.hasSeveralPeerASes() {
 		t.routerWide(multipathPurpose, " bgp bestpath as-path multipath-relax")

@@ -429,7 +429,7 @@ func frrOSPFRouter(t *text, h host) error {
 				return err
 			}
 		}
-		t.routerWide("accept LSAs and run SPF without delay", f.ospfTimers()...)
+		t.routerWide(fasterTimersPurpose, f.ospfTimers()...)
 		if h.needsLegacySyntax(f) {
 			frrLegacyInterfaceArea(t, h, f, t.routerInterface)
 		}

@@ -237,9 +237,9 @@ func (l *vendorLAN) writeFamily(f family) {
 		l.prerequisite("start "+version+", unless the router runs it already", l.fill(commands.process)...)
 	}
 	if commands.throttling != nil {
-		l.routerWide("react to a changed route without delay", commands.throttling...)
+		l.routerWide(fasterTimersPurpose, commands.throttling...)
 	} else {
-		l.comment("Add by hand: short SPF and LSA arrival timers. rhid has no confirmed command for them in %s.", version)
+		l.comment("Optional: short SPF and LSA arrival timers. rhid has no confirmed command for them in %s.", version)
 	}
 	if l.isNSSA {
 		l.comment("%s", existingAreaNote)

@@ -12,6 +12,7 @@ const (
 	defaultInterface     = "eth0"
 	gracefulShutdownNote = "A draining node sends GRACEFUL_SHUTDOWN (65535:0): prefer any other node."
 	multipathPurpose     = "share traffic between nodes that announce at the same rank"
+	fasterTimersPurpose  = "optional, to follow changes that come in quick succession without delay"
 )
 
 // dialect describes one vendor's configuration language.
