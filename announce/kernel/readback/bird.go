@@ -111,12 +111,16 @@ func birdCode(line []byte) bool {
 	return len(line) > 4 && !slices.ContainsFunc(line[:4], func(c byte) bool { return c < '0' || c > '9' })
 }
 
-// birdLines strips the reply codes. Codes of 8000 and above are errors.
+// birdNoRoute is the code of "Network not found".
+const birdNoRoute = "8001 "
+
+// birdLines strips the reply codes. Codes of 8000 and above are errors, except that birdNoRoute is an empty reply.
 func birdLines(b []byte) ([]string, error) {
 	var out []string
 	for line := range bytes.Lines(b) {
 		line = bytes.TrimRight(line, "\n")
 		switch {
+		case bytes.HasPrefix(line, []byte(birdNoRoute)):
 		case birdCode(line) && line[0] >= '8':
 			return nil, errors.New(string(line[5:]))
 		case birdCode(line):

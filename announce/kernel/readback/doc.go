@@ -8,4 +8,6 @@
 // While the state differs from the expected one, polling is fast, initially every few tens of milliseconds;
 // otherwise it follows Settings.Interval. Queries are limited to about a tenth of the time, so that polling a
 // large database does not overload the routing daemon.
+//
+// An [OriginFinder] asks the same daemons which other routers advertise a VIP.
 package readback
