@@ -30,6 +30,8 @@ type lossVerdict struct {
 	unreachable  bool // The loss has lasted without an explanation, so nodes may act on it.
 	filtered     bool // The loss is lasting, and stronger evidence says that the VIP works.
 
+	foreign foreignVerdict
+
 	// This is what some node has put down to a filter since the probes last passed. It outlasts a move.
 	knownFilter       clients.Filter
 	filterIsInherited bool // That filter was known before this node began to announce.
@@ -57,6 +59,7 @@ type lossVerdict struct {
 // Scripts: short-blip, restart-while-cut-off.
 func (j judge) judgeVIP(vip netip.Prefix) {
 	verdict := j.lossVerdicts[vip]
+	verdict.foreign.isDiverted = j.isDiverted(vip)
 	verdict.credible, verdict.confirmed = j.judgeLoss(vip)
 	unexplained := verdict.credible && !j.own.Serving && !j.leadsToHealthyPeers(vip)
 	j.view.TrackSince(&verdict.unexplainedSince, unexplained)
@@ -83,7 +86,7 @@ func (j judge) judgeVIP(vip netip.Prefix) {
 // Scripts: new-firewall, short-blip.
 func (j judge) judgeLoss(vip netip.Prefix) (credible, confirmed bool) {
 	path := j.path(vip)
-	if !path.IsLost() {
+	if !path.IsLost() || j.lossVerdicts[vip].foreign.isDiverted {
 		return false, false
 	}
 	isolated := j.net.OwnLinkDown() || (j.own.Disconnected && j.net.RouterSilent())

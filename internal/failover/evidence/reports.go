@@ -72,9 +72,13 @@ func (s *Service) allReports(vip netip.Prefix) iter.Seq2[string, cluster.Path] {
 	}
 }
 
-// reportOf returns a peer's report on a VIP, and whether it has one.
+// reportOf returns a peer's report on a VIP, and whether it has one that counts.
 func (s *Service) reportOf(peer *cluster.NodeView, vip netip.Prefix) (cluster.Path, bool) {
-	return peer.Service(s.view.Name).PathTo(vip)
+	report, known := peer.Service(s.view.Name).PathTo(vip)
+	if s.isDivertedToo(&report) {
+		return cluster.Path{}, false
+	}
+	return report, known
 }
 
 // anySitePeerReports reports that the report of some live peer in this site matches.

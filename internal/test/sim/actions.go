@@ -158,7 +158,7 @@ func (s *Script) act(verb string, a *action) {
 		text, err := s.setup.configuration()
 		a.check(err)
 		each(w.Hosts, func(h *Host) { a.check(w.Reload(h, text)) })
-	case "crash-unnoticed", "pause", "freeze-host", "silence-link", "silence-uplink", "stall-router", "reload-wrong-check":
+	case "crash-unnoticed", "foreign-route", "pause", "freeze-host", "silence-link", "silence-uplink", "stall-router", "reload-wrong-check":
 		s.actOnEngines(verb, a)
 	default:
 		s.actOnNetwork(verb, a)
@@ -223,6 +223,10 @@ func (s *Script) actOnEngines(verb string, a *action) {
 	e, ok := w.driver.(*engines)
 	if !ok {
 		a.check(errors.New("needs bare engines"))
+		return
+	}
+	if verb == "foreign-route" {
+		e.showForeignRoute(a.hosts(), a.on)
 		return
 	}
 	if verb == "silence-uplink" || verb == "stall-router" {
