@@ -147,14 +147,15 @@ func trafficRows() []Row {
 			Grade:   GradeProblem, Command: readRunbook,
 			English: Text{
 				Title: "Another host announces the VIP",
-				Meaning: "A router uses a route to the VIP that no node of the cluster announces. It comes from a hijack, or from a " +
-					"separately configured host.",
-				Advice: "Find the route's origin from the AS path in the alarm, and withdraw the route there.",
+				Meaning: "A router has a route to the VIP that no node of the cluster announces. It comes from an old appliance, a hijack, " +
+					"or a separately configured host.",
+				Advice: "Find the route's origin from the AS path or the OSPF router ID in the alarm, and withdraw the route there. " +
+					"If that ID is a node's own, state it as the node's `router_id`.",
 			},
 			Chinese: Text{
 				Title:   "VIP 有外来路由",
-				Meaning: "路由器使用了一条并非由集群节点发布的 VIP 路由：路由劫持，或另行配置的主机。",
-				Advice:  "根据告警中的 AS 路径找到源头，并在那里撤销路由。",
+				Meaning: "路由器上有一条并非由集群节点发布的 VIP 路由：旧设备、路由劫持，或另行配置的主机。",
+				Advice:  "根据告警中的 AS 路径或 OSPF 路由器 ID 找到源头，并在那里撤销路由。若该 ID 属于某个节点，请把它写入该节点的 `router_id`。",
 			},
 		},
 		{

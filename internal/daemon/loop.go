@@ -135,7 +135,7 @@ func (l *loop) nextTurn(ctx context.Context, changed changeSignals, stop, reload
 	case <-l.d.forwarder.Changed():
 		return func() { l.step(l.observeForwarding(time.Now())) }
 	case <-changed.probes:
-		return func() { l.step(failover.ProbesChanged(l.d.prober.Collect())) }
+		return func() { l.step(l.observeProbes()) }
 	case <-changed.clients:
 		return func() { l.step(l.engine.WithFullServers(l.d.clients.Collect())) }
 	case round := <-changed.standbyRounds:
@@ -163,7 +163,6 @@ func (l *loop) nextTurn(ctx context.Context, changed changeSignals, stop, reload
 
 func (l *loop) poll() {
 	l.step()
-	l.watchForeignRoutes(time.Now())
 	l.pruneRemovedVIPs()
 	l.d.systemd.alive(l.d.runner.Progress())
 }
@@ -193,7 +192,11 @@ func (l *loop) step(events ...failover.Event) {
 	if gap := l.stalls.takePause(); gap >= stallAfter {
 		events = slices.Insert(events, 0, failover.Event(failover.Stalled{For: gap}))
 	}
-	l.applyEffects(l.engine.Step(now, append(events, l.observe(now)...)...), now)
+	events = append(events, l.observe(now)...)
+	if foreign := l.observeForeignRoutes(now); len(foreign) > 0 {
+		events = append(events, foreign)
+	}
+	l.applyEffects(l.engine.Step(now, events...), now)
 }
 
 // applyEffects updates the routes first, then the gossip, then the journal.

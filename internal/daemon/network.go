@@ -93,6 +93,9 @@ func (n hostNetwork) listenDNS(socket string) (*feed.Publisher, error) {
 
 func (n hostNetwork) attach(d *Daemon, m *model.Model, task taskStarter) {
 	task("notifications", d.notifications.run)
+	if len(m.Kernel.Readback.From) > 0 {
+		task("OSPF origins", func(ctx context.Context) error { return d.watchOrigins(ctx, m.Kernel.Readback) })
+	}
 	if speaker, ok := d.speaker.(*bgp.Speaker); ok {
 		task("routers", func(ctx context.Context) error { return d.findRouters(ctx, m.Interfaces()) })
 		task("carrier", func(ctx context.Context) error { return kernel.WatchCarrier(ctx, n.log, speaker.CarrierLost) })

@@ -234,7 +234,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "a router uses a route to a VIP from outside the cluster; rhid status names its origin"
-          description: &withdraw Find the route's origin from the AS path in "rhid status", and withdraw the route there.
+          description: &withdraw Find the route's origin from the AS path or OSPF router ID in "rhid status", and withdraw the route there.
       - alert: RhidVIPSplit
         expr: max without (code) (cluster:rhid_alarms:max{code="vip-split"}) > 0
         for: 5s

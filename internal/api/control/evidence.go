@@ -90,6 +90,10 @@ const (
 	BasisShadow           Basis = "shadow"            // the daemon runs in shadow mode
 )
 
+// BasisStranger says that a route from outside the cluster draws the clients. The state is down if the service probes
+// fail there, and otherwise unverified.
+const BasisStranger Basis = "stranger"
+
 // Delivered returns the service's Delivery. Release 0.5.0 sends none, so its State stands in for it.
 func (s *Service) Delivered() Delivery {
 	switch {

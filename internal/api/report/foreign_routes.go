@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"rhid/announce/bgp"
+	"rhid/cluster"
 	"rhid/internal/api/control"
 	"rhid/internal/config/model"
 	"rhid/internal/sys/prose"
@@ -17,7 +18,7 @@ import (
 // ForeignRoute identifies a route that originates outside the cluster.
 type ForeignRoute struct {
 	Prefix netip.Prefix
-	Router string // neighbour address
+	Router string // neighbour address; empty for the routes of OSPF
 	OwnAS  bool   // the route may come from a peer whose communities were stripped on the way
 }
 
@@ -30,6 +31,58 @@ func (x ForeignRoutes) Alarms() []control.Alarm {
 	return slices.SortedFunc(maps.Values(x), func(a, b control.Alarm) int {
 		return cmp.Or(cmp.Compare(a.Code, b.Code), cmp.Compare(a.What, b.What), cmp.Compare(a.Detail, b.Detail))
 	})
+}
+
+// CertainStrangers describes the foreign routes to each VIP, except those that may be a peer's.
+func (x ForeignRoutes) CertainStrangers() map[netip.Prefix]string {
+	strangers := map[netip.Prefix]string{}
+	byRouter := func(a, b ForeignRoute) int { return cmp.Compare(a.Router, b.Router) }
+	for _, route := range slices.SortedFunc(maps.Keys(x), byRouter) {
+		if a := x[route]; a.Code == control.AlarmStranger && !route.OwnAS {
+			strangers[route.Prefix] += a.Detail
+		}
+	}
+	return strangers
+}
+
+// hasStranger reports whether this node or a peer has the alarm vip-stranger for a VIP.
+func (s *Snapshot) hasStranger(vip netip.Prefix) bool {
+	for route, a := range s.Strangers {
+		if route.Prefix == vip && a.Code == control.AlarmStranger && !route.OwnAS {
+			return true
+		}
+	}
+	return slices.ContainsFunc(s.PeerAlarms, func(a control.Alarm) bool { return a.Code == control.AlarmStranger && a.What == vip.String() })
+}
+
+// isDiverted reports that a stranger explains a node's lost probes, so that they are no sign of a filter or a closed port.
+func (s *Snapshot) isDiverted(p *cluster.Path) bool {
+	return len(p.Nodes) == 0 && !p.Unreachable && s.hasStranger(p.VIP)
+}
+
+// blameStrangers replaces the evidence for each site whose probes a stranger draws. If the stranger accepts
+// connections, nothing shows whether it serves the clients.
+func (s *Snapshot) blameStrangers(r *Service, paths control.Paths, evidence []control.Evidence) {
+	for i := range evidence {
+		e := &evidence[i]
+		if !s.hasStranger(e.VIP) || e.Basis == control.BasisClients {
+			continue
+		}
+		isReached := func(p control.Path) bool { return p.VIP == e.VIP && p.Site == e.Site && len(p.Nodes) > 0 }
+		var diverted, accepts bool
+		for n := range s.liveNodes {
+			if probes, known := n.Service(r.Model.Name).PathTo(e.VIP); known && n.Site == e.Site && s.isDiverted(&probes) {
+				diverted = true
+				accepts = accepts || e.UDP || probes.Proxied || probes.Service == cluster.ServiceVerified
+			}
+		}
+		if diverted && !slices.ContainsFunc(paths, isReached) {
+			*e = control.Evidence{VIP: e.VIP, Port: e.Port, UDP: e.UDP, Site: e.Site, State: control.StateDown, Basis: control.BasisStranger}
+			if accepts || e.Port == 0 {
+				e.State = control.StateUnverified
+			}
+		}
+	}
 }
 
 // foreignRouteAlarms returns the alarms for foreign routes, except for a route that path probes show to be a peer's.

@@ -116,7 +116,7 @@ func (s *Snapshot) probeAlarm(r *Service, code string, since time.Time, detail s
 	nodes := map[string][]string{}
 	for n := range s.liveNodes {
 		paths := n.Service(r.Model.Name).Paths
-		if at := slices.IndexFunc(paths, matches); at >= 0 {
+		if at := slices.IndexFunc(paths, func(p cluster.Path) bool { return matches(p) && !s.isDiverted(&p) }); at >= 0 {
 			target := describeTarget(paths[at])
 			if nodes[target] == nil {
 				targets = append(targets, target)
@@ -310,7 +310,7 @@ func (s *Snapshot) ownProbeResults() (unreached map[*Service]netip.Prefix, answe
 		for i := range s.Services {
 			r := &s.Services[i]
 			for _, path := range node.Service(r.Model.Name).Paths {
-				neverAnswered := path.Lost() && !path.Suspect && !path.Filtered
+				neverAnswered := path.Lost() && !path.Suspect && !path.Filtered && !s.isDiverted(&path)
 				if neverAnswered && s.Now.Sub(r.Changed) > firstReachLimit {
 					unreached[r] = path.VIP
 				} else if len(path.Nodes) > 0 && path.Nodes[0] != node.Name {

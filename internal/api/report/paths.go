@@ -34,7 +34,9 @@ func (s *Snapshot) Paths(r *Service) control.Paths { return s.reports(r).Paths()
 
 // portEvidence returns the evidence for each VIP, site and port, without its Detail. paths are those of the service.
 func (s *Snapshot) portEvidence(r *Service, paths control.Paths) []control.Evidence {
-	return s.reports(r).Evidence(paths, !r.Unreachable.IsZero())
+	evidence := s.reports(r).Evidence(paths, !r.Unreachable.IsZero())
+	s.blameStrangers(r, paths, evidence)
+	return evidence
 }
 
 func (s *Snapshot) handovers(r *Service) []control.Handover {

@@ -63,6 +63,9 @@ func describe(e *control.Evidence) string {
 
 // template returns the sentence of an entry, with placeholders for its port and its nodes.
 func template(e *control.Evidence) string {
+	if e.Basis == control.BasisStranger {
+		return "a route from outside the cluster draws the clients"
+	}
 	switch e.State {
 	case control.StateUp:
 		return successTemplate(e.Basis)
