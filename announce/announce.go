@@ -71,6 +71,10 @@ func (a Attrs) Equal(b Attrs) bool {
 type Towards struct {
 	Attrs  map[string]Attrs // replacement attributes, by Place.Name
 	Except []string         // places excluded from the announcement, sorted
+
+	// InTurn makes the change that leads to this state, which may be a withdrawal, at one place after the other.
+	// It is no part of the route, so Equal ignores it.
+	InTurn bool
 }
 
 // Equal reports whether t and o hold the same overrides.
@@ -188,6 +192,12 @@ type ChangeReader interface {
 	// ReadChanges is Read for the prefixes that were put, removed or otherwise changed since the
 	// last call of either; one that is gone has a zero Seen. It reports false if Read is needed.
 	ReadChanges() (map[netip.Prefix]Seen, bool)
+}
+
+// TurnTaker is a Target that supports Towards.InTurn.
+type TurnTaker interface {
+	// RemoveInTurn is Remove at one place after the other.
+	RemoveInTurn(ctx context.Context, p netip.Prefix) error
 }
 
 // LargeCommunity is an RFC 8092 large community.

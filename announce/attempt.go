@@ -69,11 +69,15 @@ func (r *Reconciler) attempt(ctx context.Context, p netip.Prefix, o *prefixState
 	if route != nil {
 		op = "announce"
 	}
+	remove := r.target.Remove
+	if target, ok := r.target.(TurnTaker); ok && o.wish != nil && o.wish.Route.Towards.InTurn {
+		remove = target.RemoveInTurn
+	}
 	err := r.callTarget(ctx, func(ctx context.Context) error {
 		if route != nil {
 			return r.target.Put(ctx, *route)
 		}
-		return r.target.Remove(ctx, p)
+		return remove(ctx, p)
 	})
 	r.dirty.add(p)
 	if err == nil {

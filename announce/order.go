@@ -116,6 +116,7 @@ func (a *Announcer) wantLocal(p netip.Prefix, v *vip, now time.Time) (due time.T
 func (a *Announcer) wantRoutes(p netip.Prefix, v *vip, now time.Time) (due time.Time) {
 	announcing := v.want.Action == Announce
 	otherwise := Wish{Action: Withdraw}
+	otherwise.Route.Towards.InTurn = v.want.Towards.InTurn && !announcing
 	if st := a.address.Status(p); announcing && v.want.Bind != BindNever && !st.effective() {
 		graceEnd := v.localAt.Add(addressRepairGrace)
 		announcing = !v.localAt.IsZero() && now.Before(graceEnd)

@@ -4,6 +4,7 @@
 // # Layout
 //
 //   - update_send.go writes UPDATEs; update_receive.go handles received ones.
+//   - in_turn.go sends a planned change to one router after the other.
 //   - connect.go, session.go and session_events.go run the sessions, and timers.go their timers.
 //   - route_state.go and acceptance.go derive a route's state at each neighbour.
 //   - internal/codec parses and validates messages.

@@ -45,7 +45,11 @@ func (s *Speaker) Put(_ context.Context, r announce.Route) error {
 		return errStopped
 	}
 	s.table[r.Prefix] = &r
-	s.queueUpdate(r.Prefix)
+	if r.Towards.InTurn {
+		s.queueInTurn(r.Prefix)
+	} else {
+		s.queueUpdate(r.Prefix)
+	}
 	return nil
 }
 

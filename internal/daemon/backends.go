@@ -59,7 +59,10 @@ type Speaker interface {
 	Stop(ctx context.Context, why string) error
 }
 
-var _ announce.ChangeReader = (*bgp.Speaker)(nil)
+var (
+	_ announce.ChangeReader = (*bgp.Speaker)(nil)
+	_ announce.TurnTaker    = (*bgp.Speaker)(nil)
+)
 
 // Checks runs the checks; see checks.Runner.
 type Checks interface {

@@ -23,6 +23,8 @@ type RouteAction struct {
 	Concedes bool
 	// WinsTie subtracts one from the MED, so that the route wins against another route of the same rank.
 	WinsTie bool
+	// InTurn gives this change of the route to one BGP router after the other.
+	InTurn bool
 
 	Prebind bool // make the VIPs local although they are not announced yet
 	Retain  bool // keep the VIPs local although they are withdrawn
@@ -115,7 +117,7 @@ func communitiesOf(list config.Communities) (std []uint32, large []announce.Larg
 
 // towards returns the per-router exclusions and attributes.
 func (s *Service) towards(d RouteAction, attrs announce.Attrs) announce.Towards {
-	var out announce.Towards
+	out := announce.Towards{InTurn: d.InTurn}
 	for _, r := range s.model.Routers {
 		if !r.Conf.Tells(s.Conf.Of()) {
 			out.Except = append(out.Except, r.Place)
