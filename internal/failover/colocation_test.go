@@ -27,7 +27,7 @@ func TestGroupLeavesWithAFailedMemberAndReturnsAfterAHoldDown(t *testing.T) {
 	r.send(r.checksAre("web", checks.Down))
 	r.wantRoute("pos", bestRoute)
 	r.wait(timing.FaultSpread)
-	r.wantRoute("pos", worstRank)
+	r.equal("handover", r.published("pos").Handover, cluster.HandoverAwaitingSuccessor)
 	r.farTakesTheGroup()
 	r.wantRoute("pos", noRoute)
 	r.wantCode("pos", services.CodeColocated)
@@ -44,7 +44,7 @@ func TestHealthyMemberFollowsAtOnceBesideAnOlderPeer(t *testing.T) {
 	r := restingRig(t, colocated("self, far"), Options{})
 	r.send(r.changes("far", func(n *cluster.NodeView) { n.State.Capabilities = nil }))
 	r.send(r.checksAre("web", checks.Down))
-	r.wantRoute("pos", worstRank)
+	r.equal("handover", r.published("pos").Handover, cluster.HandoverAwaitingSuccessor)
 }
 
 func TestFailbackCommandEndsTheWaitForARecoveredMember(t *testing.T) {

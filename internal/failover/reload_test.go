@@ -186,7 +186,7 @@ func TestExpectedRegressionIsHandedOver(t *testing.T) {
 	r.equal("servable here, at the peer, outside the order", []bool{servable("self"), servable("peer"), servable("far")},
 		[]bool{true, true, false})
 	r.send(RegressionsApplied{{r.node.Model.Services[0], "refused"}})
-	r.wantRoute("atm", worstRank)
+	r.equal("handover", r.published("atm").Handover, cluster.HandoverAwaitingSuccessor)
 	r.wantCode("atm", services.CodeCheckDown)
 	r.equal("servable here, at the peer", []bool{len(r.ServableKeys("self", services.Stuck)) > 0, servable("peer")}, []bool{false, true})
 	r.send(r.becomes("peer", cluster.Dead))
@@ -229,8 +229,11 @@ func TestRouteStaysExportedWhileItsUpdateIsReadBack(t *testing.T) {
 		want   bool
 	}{
 		"reload":    {func(r *rig) Event { return Reloaded{r.node.Model} }, true},
-		"new rank":  {func(r *rig) Event { return r.command(drainSelf()) }, true},
 		"no update": {func(*rig) Event { return session(true) }, false},
+		"new rank": {func(r *rig) Event {
+			r.send(r.command(drainSelf()))
+			return r.says("peer", "atm", activeIn(2))
+		}, true},
 	} {
 		r := activeRig(t)
 		r.send(tt.change(r))

@@ -15,7 +15,8 @@ import (
 func (e *Engine) updateRoute(s *service, situation rank.Situation) {
 	announced := s.route.Action == announce.Announce
 	situation.Mark = markFor(&s.plan, e.shutdown.phase)
-	if s.takeover.Displaced() != "" { // Even a stopping daemon must not uncover the dead route before it has to.
+	// Even a stopping daemon waits for its successor's route, and must not uncover a dead route before it has to.
+	if situation.Reason == rank.NotYetLowered || s.takeover.Displaced() != "" {
 		situation.Mark = rank.Unmarked
 	}
 	if s.contact.stall.routerIsLost { // See leavesStallToOtherSite for why the route may stay.
@@ -40,6 +41,7 @@ func (e *Engine) updateRoute(s *service, situation rank.Situation) {
 		situation.Mark = rank.Draining
 		route = routeOf(announce.Announce, &situation)
 	}
+	route.InTurn = s.changesInTurn(route)
 	if route == s.route {
 		return
 	}

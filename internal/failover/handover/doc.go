@@ -20,7 +20,8 @@
 // Node a1 is active, a2 is a standby, and an operator drains a1. The times are the defaults.
 //
 //  1. The election chooses a2, which becomes Active and announces at once.
-//  2. At the same time a1 is Outranked. It enters AwaitingSuccessor, and gives its route the worst rank.
+//  2. At the same time a1 is Outranked. It enters AwaitingSuccessor. When a2 reports that a router has its
+//     route, a1 gives its own the worst rank, at one BGP router after the other.
 //     The clients move as soon as the routers prefer the route of a2, so this is when a2 starts to serve.
 //  3. When the route of a2 has been exported for drain_time (2 s), a1 is Replaced, and enters AwaitingProof.
 //  4. When the proof has lasted for drain_time, a1 withdraws and is a Standby. The proof may begin in

@@ -15,7 +15,7 @@ const (
 	Withdrawn
 	// NotElected is a route that stays for a handover or as a backup. It draws clients only where the routers have no other.
 	NotElected
-	// NotYetLowered is a route in a handover that keeps its rank, so that its clients move only once, and not to a dead route.
+	// NotYetLowered is a route in a handover that keeps its rank, so that its clients move only once, and to a route that works.
 	NotYetLowered
 	// AboveOtherBackups is a backup route that must beat other routes of the worst rank.
 	AboveOtherBackups

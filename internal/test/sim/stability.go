@@ -12,6 +12,8 @@ import (
 const (
 	// outageWindow is how long after an outage, and after the routers have converged, a move still counts as its result.
 	outageWindow = 5 * time.Second
+	// followWindow is the same for the healthy members of a colocated group. Their handover only begins after FaultSpread.
+	followWindow = timing.FaultSpread + timing.Turn
 	// commandWindow is the same for a command, which may have to wait for convergence_time.
 	commandWindow = 45 * time.Second
 
@@ -103,6 +105,9 @@ func (c *client) releaseIfFailed() {
 	for _, other := range c.vip.w.clients {
 		if other.vip.conf.unit == c.vip.conf.unit && c.vip.w.joined(other.branch, c.branch) {
 			other.allowMove(outageWindow)
+			if other.vip.Service != c.vip.Service {
+				other.allowMove(followWindow)
+			}
 		}
 	}
 }
