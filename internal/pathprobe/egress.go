@@ -26,6 +26,8 @@ type egressGroup struct {
 	first      netip.Prefix // its lowest VIP
 	gateways   []Gateway
 	forwarding forwarding
+
+	testsGateway bool // The tests of the host's gateway compare it with this group's routers.
 }
 
 // regroup sorts the VIPs into groups. A group that existed before keeps what is known of its forwarding.
@@ -83,14 +85,24 @@ func (p *Prober) refreshGateways(now time.Time) {
 		return
 	}
 	for _, group := range groups {
-		gateways, complete := p.opts.Network.Gateways(group.first, settings)
-		if network, ok := p.opts.Network.(FallbackNetwork); ok && p.needsFallback(group) {
-			fallback, resolved := network.FallbackGateways(group.first, settings)
-			gateways = withFallback(gateways, fallback)
-			complete = complete && resolved
-		}
-		p.updateGroup(group, gateways, complete)
+		p.refreshGroup(group, settings)
 	}
+}
+
+func (p *Prober) refreshGroup(group *egressGroup, settings Settings) {
+	gateways, complete := p.opts.Network.Gateways(group.first, settings)
+	needsFallback := p.needsFallback(group)
+	var fallback []Gateway
+	if network, ok := p.opts.Network.(FallbackNetwork); ok && (needsFallback || group.testsGateway) {
+		var resolved bool
+		fallback, resolved = network.FallbackGateways(group.first, settings)
+		complete = complete && resolved
+	}
+	if needsFallback {
+		gateways = withFallback(gateways, fallback)
+	}
+	p.updateGroup(group, gateways, complete)
+	p.updateWaysOut(group, fallback)
 }
 
 func (p *Prober) needsFallback(group *egressGroup) bool {

@@ -177,6 +177,9 @@ func (h *Host) Send(to netip.Addr, payload []byte) error {
 func (h *Host) SendVia(gateway Gateway, to netip.Addr, payload []byte) error {
 	from := netip.AddrPortFrom(gateway.Source, cmp.Or(gateway.SourcePort, h.port))
 	h.replies.Expect(unix.IPPROTO_UDP, conntrack.Flow{From: from, To: netip.AddrPortFrom(to, h.port)})
+	if gateway.Fallback && gateway.MAC != "" { // Without a virtual MAC address, VRRP changes the gateway's at every failover.
+		gateway.MAC = cmp.Or(h.local.neighbourMAC(gateway), gateway.MAC)
+	}
 	return h.sendPacket(gateway, to, buildPacket(from.Addr(), to, from.Port(), h.port, payload))
 }
 

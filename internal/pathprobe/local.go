@@ -5,14 +5,15 @@ import (
 	"slices"
 
 	"github.com/mdlayher/netlink"
+	rtnetlink "github.com/vishvananda/netlink"
 	"github.com/vishvananda/netlink/nl"
 	"golang.org/x/sys/unix"
 
 	"rhid/internal/sys/ipaddr"
 )
 
-// localAddresses asks the kernel which addresses this host accepts packets for. It runs for each
-// of the node's own probes, so it avoids netlink.RouteGet, which allocates 64 KiB a call.
+// localAddresses asks the kernel which addresses this host accepts packets for, and which MAC address its gateway has.
+// It runs for single probes, so it avoids netlink.RouteGet and netlink.NeighList, which allocate 64 KiB a call.
 type localAddresses struct {
 	conn *netlink.Conn
 	vrf  []byte // the netlink attribute that selects the VRF
@@ -40,4 +41,22 @@ func (l localAddresses) contains(address netip.Addr) bool {
 		return false
 	}
 	return nl.DeserializeRtMsg(replies[0].Data).Type == unix.RTN_LOCAL
+}
+
+// neighbourMAC returns the MAC address that the kernel would send a gateway's packets to. It returns "" if the neighbour table
+// has none, and before Linux 5.0, which cannot look up a single entry.
+func (l localAddresses) neighbourMAC(gateway Gateway) string {
+	entry := rtnetlink.Ndmsg{Family: uint8(ipaddr.Family(gateway.Address)), Index: uint32(gateway.Interface)} //nolint:gosec // small
+	replies, err := l.conn.Execute(netlink.Message{
+		Header: netlink.Header{Type: unix.RTM_GETNEIGH, Flags: netlink.Request},
+		Data:   slices.Concat(entry.Serialize(), nl.NewRtAttr(unix.NDA_DST, gateway.Address.AsSlice()).Serialize()),
+	})
+	if err != nil || len(replies) == 0 || len(replies[0].Data) < unix.SizeofNdMsg {
+		return ""
+	}
+	neighbour, err := rtnetlink.NeighDeserialize(replies[0].Data)
+	if err != nil {
+		return ""
+	}
+	return string(neighbour.HardwareAddr)
 }

@@ -34,14 +34,19 @@ const (
 	ToRouter
 	// Reverse is an echo request from a VIP to another node's router. The reply shows that the router routes the VIP to this host.
 	Reverse
+	// GatewayToSite repeats the ToUplink probe of a node in another site through the host's gateway, which the answers to clients take.
+	// Its result is Lost only while the same probe is answered through the routers.
+	GatewayToSite
+	// GatewayToVIP does the same with a VIP that is in this site, and so needs no other site.
+	GatewayToVIP
 )
 
 // Target is a VIP or a peer to probe.
 type Target struct {
 	Kind   Kind
-	VIP    netip.Prefix // of ToVIP and Reverse; ::/0 marks the second, IPv6 probe of this node's own uplink
+	VIP    netip.Prefix // of ToVIP and Reverse; a /0 gives the family of a gateway's test, or of this node's second uplink probe
 	Router netip.Addr   // of Reverse
-	Node   string       // of the other kinds
+	Node   string       // of ToNode, ToUplink and ToRouter
 }
 
 // Result is the outcome of the recent probes of a target. The zero value means unknown.

@@ -133,10 +133,11 @@ func (p *Prober) Configure(settings Settings) {
 	if hasBothFamilies {
 		peers = append(peers, keep(p.ipv6SelfTest(), Steady))
 	}
+	p.egress.regroup(vips, settings)
+	p.schedule.waysOut = p.configureWaysOut(keep)
 	for _, t := range removed {
 		p.setRate(t, Off)
 	}
-	p.egress.regroup(vips, settings)
 	// The VIPs are shuffled. Each batch should sample the VIPs of every node, so that the loss of a site shows at once.
 	rand.New(rand.NewPCG(binary.BigEndian.Uint64(p.id[:]), 0)).Shuffle(len(vips), reflect.Swapper(vips))
 	p.schedule.enqueue(peers...)
@@ -255,7 +256,7 @@ const selfTestPort = firstSamplePort
 
 // appendProbes counts the losses of a target, and adds one probe for each of its paths.
 func (p *Prober) appendProbes(batch []datagram, t *target, now time.Time) []datagram {
-	if t.rate == Off {
+	if t.rate == Off || (t.IsGatewayTest() && !p.prepareWayOut(t)) {
 		return batch
 	}
 	if t.hasNewDoubt() {
@@ -339,7 +340,7 @@ func (p *Prober) recordAnswer(nonce uint64, node string, uplink netip.Addr) {
 	p.sampler.recordAnswer(nonce, node == p.opts.Self)
 	sent, found := p.findProbe(nonce)
 	t := sent.target
-	if !found || (t.Kind != ToVIP && t.Node != node) {
+	if !found || (t.Node != "" && t.Node != node) {
 		return
 	}
 	p.recordArrival(sent, node)

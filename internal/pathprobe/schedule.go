@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// The probe rate is bounded however many VIPs there are: at rest 80 a second for VIPs and
-// 8 for peers, and 4,000 a second more while routes change or probes go unanswered. That counts path probes:
+// The probe rate is bounded however many VIPs there are: at rest 80 a second for VIPs, 8 for peers and
+// 8 for a gateway, and 4,000 a second more while routes change or probes go unanswered. That counts path probes:
 // each comes with a service probe for each port of its VIP, and while it goes unanswered with an echo request.
 const (
 	steadyInterval = 250 * time.Millisecond
@@ -45,6 +45,7 @@ const (
 type schedule struct {
 	vips, peers rotation
 	reverse     rotation
+	waysOut     []*target // the tests of the host's gateway, which are due at every steady tick
 	queue       []*target // due at the fast rate, longest waiting first
 	previous    []*target // probed in the last tick
 	surprises   int       // changed results of Steady targets in this generation
@@ -164,6 +165,11 @@ func (p *Prober) dueProbes(now time.Time, keys [][]byte) (batch []datagram, next
 		due = s.vips.take(due, steadyBudget)
 		due = s.peers.take(due, peerBudget)
 		due = s.reverse.take(due, steadyBudget)
+		for _, t := range s.waysOut {
+			if len(t.paths) > 0 && !t.queued {
+				due = append(due, t)
+			}
+		}
 		s.nextSteady = now.Add(p.restInterval())
 		if p.opts.Align != nil {
 			s.nextSteady = p.opts.Align(now, p.restInterval())

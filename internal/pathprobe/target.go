@@ -24,6 +24,7 @@ type target struct {
 	result  Result
 
 	arrivals   arrivals  // of a VIP
+	wayOut     *wayOut   // of a gateway's test
 	troubles   *Troubles // of a ToNode target
 	troublesAt time.Time // when the probe was sent whose answer had those troubles
 }
@@ -72,6 +73,9 @@ func (t *target) lossLimits(lossTime time.Duration) lossLimits {
 	probes := uint64(lossTime / fastInterval)
 	if t.Kind == ToVIP {
 		return lossLimits{probes: min(lossThreshold, probes), time: lossTime}
+	}
+	if t.IsGatewayTest() { // The probes stay fast until the loss is confirmed, so a gateway that returns in time is noticed in time.
+		return lossLimits{probes: lossThreshold - doubtThreshold, time: 3 * lossTime}
 	}
 	if t.isRouter() {
 		probes = min(probes, lossThreshold-1)
@@ -207,6 +211,10 @@ func (t *target) setGateways(gateways []Gateway) {
 // probedPaths iterates over the paths that are due for a probe. An echo request can only explain lost
 // path probes, so it waits for those, and its loss counts from the same moment.
 func (t *target) probedPaths(yield func(*path) bool) {
+	if t.IsGatewayTest() {
+		t.probedWaysOut(yield)
+		return
+	}
 	doubted := !slices.ContainsFunc(t.paths, func(p *path) bool { return !p.waiting || p.sent-p.answered < doubtThreshold })
 	for _, p := range t.service {
 		if p.probes == Echo && doubted && !p.waiting && p.node == "" {
@@ -238,6 +246,9 @@ func (t *target) awaitsAnswer() bool {
 }
 
 func (t *target) summarise(self string) Result {
+	if t.IsGatewayTest() {
+		return t.summariseWayOut(self)
+	}
 	result := Result{Lost: len(t.paths) > 0, Confirmed: len(t.paths) > 0 && t.Kind == ToVIP}
 	for _, p := range t.paths {
 		result.Lost = result.Lost && p.lost
