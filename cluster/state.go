@@ -79,6 +79,9 @@ type ServiceState struct {
 	// service. Those nodes then treat their lost probes as filtered.
 	// It is also true if clients fail only because the sender is overloaded: the load would follow the service.
 	Serving bool `json:"serving,omitempty"`
+	// LANFault is the sender's verdict that the routers of its LAN have a fault, or have just had one, which explains lost
+	// probes and failing clients. It is set only while the sender announces. Other sites then wait as for a stalled router.
+	LANFault LANFault `json:"lan_fault,omitempty"`
 	// Clients holds the sender's verdicts on its own client traffic, one for each port, the worst first. It is set only
 	// while a loss of probes is confirmed.
 	Clients []ClientEvidence `json:"clients,omitempty"`
@@ -235,3 +238,12 @@ func (s State) encodeOwn(leaving string) (*stateBody, []byte, error) {
 	}
 	return b, text, nil
 }
+
+// LANFault is a fault of a LAN's routers that leaves their sessions with the nodes up. It is empty if there is none.
+type LANFault string
+
+// The faults of a LAN.
+const (
+	GatewayLost LANFault = "gateway" // The hosts' gateway forwards nothing, while another router still brings clients in.
+	RoutesLost  LANFault = "routes"  // OSPF has no routes to or from the LAN, as when its designated router changes.
+)

@@ -6,7 +6,8 @@ import "slices"
 func SameServiceState(s, o ServiceState) bool {
 	sameExport := s.Places == o.Places && s.Of == o.Of && s.Sent == o.Sent && s.Left == o.Left &&
 		s.Refused == o.Refused && s.Undelivered == o.Undelivered
-	sameEvidence := slices.Equal(s.Misses, o.Misses) && slices.EqualFunc(s.Paths, o.Paths, samePath) && s.Unprobed == o.Unprobed
+	sameEvidence := slices.Equal(s.Misses, o.Misses) && slices.EqualFunc(s.Paths, o.Paths, samePath) && s.Unprobed == o.Unprobed &&
+		s.LANFault == o.LANFault
 	sameHandover := s.Handover == o.Handover && s.Backup == o.Backup &&
 		s.HandoverDetail == o.HandoverDetail && s.HandoverSince.Equal(o.HandoverSince)
 	sameFitness := s.State == o.State && s.Maintenance == o.Maintenance && s.NeverFailed == o.NeverFailed &&

@@ -78,7 +78,7 @@ func trafficRows() []Row {
 					"clients' connections failed, check the host's firewall and the listener. If no packet arrived, check the routers.",
 				Chinese: "路由正常，只是端口没有应答。`stepped-down` 告警给出了各节点看到的情况：若客户端的连接失败，" +
 					"请检查主机防火墙和监听；若没有报文到达，请检查路由器。",
-			}, hostFirewallVariant(), noListenerVariant(), lostSiteVariant()},
+			}, hostFirewallVariant(), noListenerVariant(), lostSiteVariant(), routersVariant()},
 		},
 		{
 			Code: "clients-failing", Severity: Critical, Scope: ClusterWide, Headline: ClientsFail, FromDrift: false,
@@ -196,6 +196,7 @@ func trafficRows() []Row {
 func failingClientVariants() []Variant {
 	return []Variant{
 		hostFirewallVariant(),
+		routersVariant(),
 		{
 			Cause: CauseEveryFirewall, Grade: GradeProblem,
 			Command: "nft list ruleset # or iptables-save; on each node, admit the port that the alarm names",
@@ -258,5 +259,15 @@ func lostSiteVariant() Variant {
 		English: "A whole site is lost, or the links to it are, so check its power and the WAN first. `rhid explain` shows why no " +
 			"remaining node serves the service.",
 		Chinese: "整个站点已失联，或通往它的链路已中断，请先检查其供电和广域网。`rhid explain` 会显示其余节点为何没有提供该服务。",
+	}
+}
+
+func routersVariant() Variant {
+	return Variant{
+		Cause: CauseRouters, Grade: GradeProblem, Command: explainService,
+		English: "The fault is in the routers of the active node's LAN, so no node there can help. Call the network team: the router " +
+			"that holds the hosts' gateway address must be up and have its routes. `rhid explain` shows why no other site serves.",
+		Chinese: "故障在主节点所在局域网的路由器上，该局域网内的其他节点也无济于事。请联系网络团队：持有主机网关地址的路由器必须正常运行并且有路由。" +
+			"`rhid explain` 会显示其他站点为何没有提供该服务。",
 	}
 }

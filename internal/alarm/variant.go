@@ -27,6 +27,7 @@ const (
 	CauseEveryFirewall  Cause = "every-firewall"  // the firewalls of the active node and of every standby drop new connections
 	CauseFull           Cause = "full"            // the server accepts no more clients, and is seen not to hang
 	CauseSiteLost       Cause = "site-lost"       // no node of another site responds
+	CauseRouters        Cause = "routers"         // the active node's gateway forwards nothing, or OSPF has no routes for its LAN
 )
 
 // The causes of the cluster's problems. They have the values of cluster.ProblemCause.

@@ -89,6 +89,7 @@ func (s *service) askClients(watching bool) (e recovery.Evidence) {
 	}
 
 	// 2. Judge the clients at the VIPs whose probes are lost.
+	stayed := c.decision.Stays
 	situation := s.evidence.ForClients(own, suspected)
 	c.decision = c.watch.Decide(&s.view.Clock, &situation)
 
@@ -102,6 +103,9 @@ func (s *service) askClients(watching bool) (e recovery.Evidence) {
 	// 4. Confirm or overrule the fault that the probes suggest.
 	s.weighFault(&e, own, missingPorts, backup)
 	e.Connections = c.decision.Connections
+	if stayed != c.decision.Stays && s.evidence.LANFault() != "" {
+		s.view.Recheck() // trackRouterStall has seen the old verdict.
+	}
 
 	// 5. Conclude what the peers are told, and what to watch next.
 	s.trackUndisputedLoss(situation.Losses)
@@ -117,8 +121,9 @@ func (s *service) askClients(watching bool) (e recovery.Evidence) {
 // weighFault decides whether this node has a fault for which it must step down.
 //
 // The first case that applies wins. A listener that only the previous active node has, failing clients, and a backup
-// that has all clients each prove a fault. Otherwise the fault that the probes suggest is dropped if the clients
-// contradict it, or while their first sample is missing, for at most ClientSample (3 s). Otherwise the probes stand.
+// that has all clients each prove a fault, but no failure counts while the LAN's routers explain it. Otherwise the fault that the probes
+// suggest is dropped if the clients contradict it, or while their first sample is missing, for at most ClientSample (3 s).
+// Otherwise the probes stand.
 //
 // Without this rule, a firewall that drops only probes would move a service whose clients are served.
 //
@@ -130,6 +135,8 @@ func (s *service) weighFault(e *recovery.Evidence, own *evidence.Own, missingPor
 	case s.lacksPredecessorsListener(own, missingPorts):
 		c.decision = clients.Decision{}
 		e.ConfirmFault(recovery.Fault{Reason: nothingListens(missingPorts[0]), Arrived: true}, now)
+	case s.evidence.LANFault() != "" && !c.decision.Proven:
+		s.blameRouters(e)
 	case len(c.decision.Failed) > 0:
 		e.ConfirmFault(recovery.Fault{Reason: c.decision.Reason(), VIP: c.decision.Failed[0], Arrived: c.decision.Arrived}, now)
 	case backup != "":

@@ -132,6 +132,10 @@ type ProbesChanged map[pathprobe.Target]pathprobe.Result
 
 func (ev ProbesChanged) apply(e *Engine) {
 	for target, result := range ev {
+		if target.IsGatewayTest() {
+			e.network.ApplyGatewayProbe(target, result)
+			continue
+		}
 		if target.Node != "" {
 			e.network.ApplyPeerProbe(target, result)
 			continue

@@ -31,7 +31,7 @@ type gossipLoss struct {
 func (s *service) trackUndisputedLoss(losses []clients.Loss) {
 	g := &s.gossipLoss
 	confirmed := slices.ContainsFunc(losses, func(l clients.Loss) bool { return l.Confirmed })
-	s.view.TrackSince(&g.undisputedSince, confirmed && !s.clients.decision.Stays)
+	s.view.TrackSince(&g.undisputedSince, confirmed && !s.clients.decision.Stays && s.evidence.LANFault() == "")
 	g.acceptsLoss = s.view.Elapsed(g.undisputedSince, timing.ClientVerdict)
 }
 

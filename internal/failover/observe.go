@@ -127,12 +127,12 @@ func (s *service) updateFitness(network evidence.Summary, shared *surroundings) 
 		Blocked:          s.blocked,
 		GivesWay:         s.givesWayToLastResort(),
 		Listens:          s.contact.listens,
-		SharedRouterLoss: s.contact.absence.ongoing && s.sharesRouterLoss(),
+		SharedRouterLoss: s.contact.stall.routerIsLost || (s.contact.absence.ongoing && s.sharesRouterLoss()),
 		InDrill:          shared.drills.Affects(s.view.Name),
 		Victim:           shared.drills.IsVictim(s.view.Name),
 	}
 	if s.contact.stall.routerIsLost && in.Export.NoRouter.Code == "" {
-		in.Export.NoRouter = services.Reason{Code: services.CodeNoRouter, Evidence: "its router forwards none of its probes"}
+		in.Export.NoRouter = services.Reason{Code: services.CodeNoRouter, Evidence: s.contact.stall.why}
 	}
 	state := s.fitness.Update(&in)
 	if s.attempts.AwaitsProbes {

@@ -77,6 +77,7 @@ func (s *service) published(phase Phase) cluster.ServiceState {
 		Attempt:     s.attempts.published(),
 		FailedPorts: s.attempts.FailedPorts,
 		Serving:     s.servesClients(),
+		LANFault:    s.evidence.LANFault(),
 		Clients:     s.clients.published.Evidence,
 		SpotChecks:  s.spotChecks.Published(),
 		Readiness:   s.readiness.Published(),

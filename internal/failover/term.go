@@ -124,7 +124,9 @@ func (s *service) yieldIfSuperseded() {
 		state := peer.Service(s.view.Name)
 		if s.view.SameScope(peer) && state.Supersedes(s.view.Node.Self(), &own, s.worstRank()) {
 			s.term.Advance(term.GaveWay, s.highestTerm())
-			s.contact.absence.wasActive = false
+			if !s.export.Disconnected() { // The successor may be about to lose the same routers; see undoesTakeover.
+				s.contact.absence.wasActive = false
+			}
 			s.fitness.StartHoldDown(fitness.Superseded)
 		}
 	}

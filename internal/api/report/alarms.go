@@ -35,6 +35,7 @@ func (s *Snapshot) Raised() []control.Alarm {
 			out = append(out, s.blockedStandbyAlarms(r)...)
 		}
 	}
+	s.blameRouters(out)
 	s.blameLostSites(out)
 	for _, v := range s.VIPs {
 		out = append(out, vipAlarms(v, s.Now, s.keepalive(), s.Model.Config.Kernel.Spacing)...)

@@ -235,6 +235,9 @@ func (v *siteView) probeConnects(p port, server *Witness) bool {
 		if w == server || (w.Site != v.path.Site && !reachedInOwnSite) {
 			continue
 		}
+		if w.Site == server.Site && server.State.LANFault == cluster.GatewayLost { // The answers to a neighbour need no gateway.
+			continue
+		}
 		probes, _ := w.State.PathTo(p.vip)
 		// Path probes do not show which announcing node has answered if they are filtered, or if ECMP
 		// sends their one flow back to the sender. The sender then has clients too, so it must be tested in turn.

@@ -27,7 +27,8 @@ func (s *Service) vipForBackup(othersFirst bool) netip.Prefix {
 		lost := verdict.unreachable || (!othersFirst && s.aboutToBeConfirmed(vip))
 		// If only a port fails, at an active node of this site, a backup route could not outrank that node's.
 		outranked := slices.ContainsFunc(s.path(vip).Nodes, activeInThisSite)
-		if lost && !verdict.soleObserver && !verdict.silentRouter && !outranked && !s.reachesNodeThatStays(vip) {
+		if lost && !verdict.soleObserver && !verdict.silentRouter && !outranked && !s.reachesNodeThatStays(vip) &&
+			!s.awaitsRoutersOfAnnouncer(vip) {
 			return vip
 		}
 	}
@@ -111,7 +112,7 @@ func (j judge) isSoundActiveNode(peer *cluster.NodeView) bool {
 	active := !state.Backup && j.view.SameScope(peer)
 	justWentSilent := j.view.Within(j.net.ProbesOf(peer.Name).SilentSince, timing.SlowestDetection)
 	justReturned := !j.own.CutOff && j.view.Within(peer.Since, timing.Rejoin)
-	return active && state.Unimpaired() && !justWentSilent && !justReturned
+	return active && state.Unimpaired() && state.LANFault == "" && !justWentSilent && !justReturned
 }
 
 // dependsOnBackup reports that a VIP is unreachable from this node, or reachable only at a backup.

@@ -16,7 +16,7 @@ import (
 
 // ForClients decides which VIPs an announcer watches its clients for.
 //
-// It watches a VIP while any node's probes of it are lost, or its own router forwards nothing. A last resort
+// It watches a VIP while any node's probes of it are lost, or its own router or gateway forwards nothing. A last resort
 // also watches a VIP that no other node probes, because only its clients can then show that it works again.
 //
 // Without this rule, a last resort that is repaired while no other node runs would stay stepped down, with a critical alarm.
@@ -31,6 +31,11 @@ func (s *Service) ForClients(own *Own, suspected []netip.Prefix) (in clients.Sit
 		loss, lost := s.lossOf(vip)
 		if own.Handover.IsBackup() { // A backup route also draws the clients of the ports that worked.
 			loss.Ports = nil
+		}
+		if gateway := s.net.WayOut(vip).Gateway; gateway.Lasts() && s.lanFault != "" {
+			lost = true
+			loss.Ports = nil
+			loss.Confirmed = loss.Confirmed || s.view.Elapsed(gateway.Began, s.lossTime()-timing.LossNoticed)
 		}
 		loss.Filter = s.lossVerdicts[vip].knownFilter
 		loss.FilterCameWithService = s.lossVerdicts[vip].filterIsInherited

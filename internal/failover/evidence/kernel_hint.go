@@ -2,6 +2,7 @@ package evidence
 
 import (
 	"net/netip"
+	"slices"
 	"time"
 
 	"rhid/cluster"
@@ -47,10 +48,12 @@ func (s *Service) soleAnnouncer() *cluster.NodeView {
 //
 // The route is gone if no VIP has it any more. OSPF takes 1 to 2 s longer than gossip to notice a dead host,
 // so a route that remains delays a takeover only by kernel.witness_hold. The verdict lasts through this node's takeover.
+// A live peer's route does not count as gone while the probes still arrive there, or while either node has lost its LAN's routes.
 //
-// Without this rule, a standby would have to wait for gossip or for loss_time before it took over.
+// Without this rule, a standby would have to wait for gossip or for loss_time before it took over. Without the exception, a new
+// designated router would make two hosts swap their services.
 //
-// Script: kernel-hint.
+// Scripts: kernel-hint, only-the-host-lacks-the-route, lan-without-routes.
 func (j judge) hintFromKernel(peer *cluster.NodeView, sole bool) services.Witness {
 	current := &j.verdictOn(peer.Name).hint
 	tookOver := current.kernel != nil && j.view.Via(model.ViaKernel) && j.own.Act.Announcing() && peer.Service(j.view.Name).IsExported()
@@ -77,7 +80,17 @@ func (j judge) hintFromKernel(peer *cluster.NodeView, sole bool) services.Witnes
 	if verdict == services.SeesRoute && holdExpired {
 		return services.Abstains
 	}
+	if verdict == services.RouteGone && !tookOver && j.isOnlyMissingHere(peer) {
+		return services.Abstains
+	}
 	return verdict
+}
+
+// isOnlyMissingHere reports that the absence of a live peer's route from this host's table says nothing against that peer.
+func (s *Service) isOnlyMissingHere(peer *cluster.NodeView) bool {
+	lanLacksRoutes := peer.Service(s.view.Name).LANFault == cluster.RoutesLost && s.view.Node.IsRemote(peer.Name)
+	explained := s.facts.Reaches(peer.Name) || lanLacksRoutes || slices.ContainsFunc(s.view.VIPs(), s.isLostWithLANRoutes)
+	return peer.Liveness == cluster.Alive && explained
 }
 
 // judgeKernelRoute decides when a VIP's missing kernel route counts as lost.

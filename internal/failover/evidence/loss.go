@@ -274,6 +274,9 @@ func (s *Service) anyAttemptFailed() bool {
 // HasLoss reports that some node has lost probes where they are known to pass.
 func (s *Service) HasLoss() bool { return s.losses.count > 0 }
 
+// HasUnheardLoss reports that a node which gossip does not reach says the same.
+func (s *Service) HasUnheardLoss() bool { return !s.facts.UnheardLossSince.IsZero() }
+
 // HasNewLoss reports that some node has lost probes within the last loss_time, so that a step-down may be about to follow.
 func (s *Service) HasNewLoss() bool {
 	return s.HasLoss() && s.view.Now.Sub(s.losses.lastBeganAt) < s.lossTime()

@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"time"
 
+	"rhid/cluster"
 	"rhid/internal/failover/handover"
 	"rhid/internal/failover/observed"
 	"rhid/internal/failover/status"
@@ -27,6 +28,9 @@ type Service struct {
 	arrivals     arrivalVerdict
 	lossVerdicts map[netip.Prefix]*lossVerdict
 	losses       lossTally
+
+	lanFault       cluster.LANFault
+	disconnectedAt time.Time // when Own.Disconnected was last true
 
 	terminalsFellSilent bool // Own.FellSilent, as of the last Update
 	hasBeenBackup       bool
@@ -142,6 +146,9 @@ func (s *Service) Update(own *Own) Summary {
 	} else {
 		s.facts.RecordOwnRank(observed.Unannounced)
 	}
+	if own.Disconnected {
+		s.disconnectedAt = s.view.Now
+	}
 	j.judgePeerRoutes() // 1
 
 	s.terminalsFellSilent = own.FellSilent
@@ -152,6 +159,7 @@ func (s *Service) Update(own *Own) Summary {
 	for _, vip := range s.view.VIPs() {
 		j.judgeVIP(vip) // 3
 	}
+	s.lanFault = j.judgeLAN()
 	s.view.TrackSince(&s.UnreachableSince, s.countLosses()) // 4
 	for _, vip := range s.view.VIPs() {
 		s.lossVerdicts[vip].filtered = j.isFiltered(vip) // 5

@@ -69,15 +69,16 @@ func (s *Service) isDisplacedByPeer(silent *cluster.NodeView) bool {
 
 // witnessForSilentPeer decides whether the election waits for a silent announcer.
 //
-// It waits (SeesRoute) if the peer says that it serves, and not if its route is obsolete. With BGP, a standby in another site
-// also waits for a confirmed loss, if its probes can tell and no live node announces. Otherwise the routers' hint stands.
+// It waits (SeesRoute) if the peer says that it serves or a LAN without routes explains the silence, and not if its route is obsolete.
+// With BGP, a standby in another site also waits for a confirmed loss, if its probes can tell and no live node announces.
+// Otherwise the routers' hint stands.
 //
 // Without this rule, routers that prefer their own site's route would follow even a tentative one, and move clients for a blip.
 //
 // Scripts: silent-link-between-sites, blip-with-remote-successor.
 func (j judge) witnessForSilentPeer(peer *cluster.NodeView, hinted services.Witness) services.Witness {
 	switch {
-	case j.servesUnheard(peer):
+	case j.servesUnheard(peer), j.isSilencedByLANRoutes(peer):
 		return services.SeesRoute
 	case !j.usesBGP() || hinted == services.RouteGone:
 		return hinted

@@ -40,6 +40,9 @@ func (s *Service) CountSessions(routers []config.Router, sessions map[string]obs
 	return first
 }
 
+// RouterWasGivenUp records that this node has had a router, although no session or adjacency may ever have shown it.
+func (s *Service) RouterWasGivenUp() { s.hadRouter = true }
+
 // forgetFailedSetup treats a node that loses its first session within SessionSetup (1 s) as one that has had none yet.
 //
 // FRR recreates a neighbour's BFD session when the first BGP session shows it the interface, and that resets BGP. If this

@@ -81,7 +81,7 @@ type Input struct {
 	Blocked          bool // standby probes show that this node would not accept clients
 	GivesWay         bool // this node is withdrawing to stop, and would still be elected before a last resort
 	Listens          bool // this node has been out of contact, and another node may serve
-	SharedRouterLoss bool // no candidate has a router
+	SharedRouterLoss bool // the routers have failed the other nodes of this site too
 	GroupLeft        bool // the service's colocated group is in another site, and another member is down in this site
 	InDrill          bool // a drill affects the service
 	Victim           bool // that drill fails the service on this node

@@ -10,8 +10,8 @@ import "rhid/services"
 // trackRouters decides whether the loss of this node's routers counts towards flap damping.
 //
 // A lost session is a failure like any other: it adds a damping penalty, and a hold-down follows its return. A session
-// that was never established adds none. The penalty is taken back if every candidate has lost its routers, because the
-// fault is then not this node's.
+// that was never established adds none. The penalty is taken back if every candidate of this site has lost its routers, or if
+// they have stalled, because the fault is then not this node's.
 //
 // Without this rule, a router's restarts would damp the active node, and its clients would move to a standby without need.
 //

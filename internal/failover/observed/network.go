@@ -24,6 +24,8 @@ type Network struct {
 	ownIPv6Probes NodeProbes
 	openPaths     openPaths
 	repairs       Repairs
+
+	ipv4WayOut, ipv6WayOut WayOut
 }
 
 // Repairs counts how often a BGP session, and this node's link, have come back after a failure.
@@ -67,7 +69,12 @@ type KernelRoutes struct {
 func (n *Network) ApplyKernelRoutes(routes KernelRoutes) (changed []netip.Prefix) {
 	old := n.Kernel
 	n.Kernel = routes
-	if old.IPv4 != routes.IPv4 || old.IPv6 != routes.IPv6 {
+	if old.IPv4 != routes.IPv4 {
+		n.ipv4WayOut.Routes.record(!routes.IPv4, n.node.Now)
+		n.node.Recheck()
+	}
+	if old.IPv6 != routes.IPv6 {
+		n.ipv6WayOut.Routes.record(!routes.IPv6, n.node.Now)
 		n.node.Recheck()
 	}
 	for _, table := range []map[netip.Prefix]bool{old.VIPs, routes.VIPs} {

@@ -39,6 +39,7 @@ func (n *Network) SyncOpenPaths() (forgotten bool) {
 			return false
 		}
 		n.openPaths = openPaths{known: map[cluster.ProbedSites]bool{}, forgottenAt: intents[at].Clock}
+		n.forgetGateways()
 		n.node.Recheck()
 		return true
 	}

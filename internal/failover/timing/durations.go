@@ -17,6 +17,8 @@ const (
 	SPFSettle = 150 * time.Millisecond
 	// SessionSetup is how long a router may take to reset a BGP session that it is still setting up.
 	SessionSetup = time.Second
+	// RouterLossSpread is how far apart the nodes of a LAN may notice the loss of the same router, as their BFD timers differ.
+	RouterLossSpread = time.Second
 	// UpdateGrace is how long a route still counts as exported after its attributes changed.
 	UpdateGrace = time.Second
 )

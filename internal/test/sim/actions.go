@@ -160,6 +160,8 @@ func (s *Script) act(verb string, a *action) {
 		each(w.Hosts, func(h *Host) { a.check(w.Reload(h, text)) })
 	case "crash-unnoticed", "foreign-route", "pause", "freeze-host", "silence-link", "silence-uplink", "stall-router", "reload-wrong-check":
 		s.actOnEngines(verb, a)
+	case "lose-gateway", "lose-lan-routes", "hide-routes", "filter-at-gateways":
+		s.actOnLAN(verb, a)
 	default:
 		s.actOnNetwork(verb, a)
 	}
@@ -250,5 +252,26 @@ func (s *Script) actOnEngines(verb string, a *action) {
 		e.killUnnoticed(h, a.duration())
 	default:
 		a.check(e.reloadWrongCheck(h, a.oneOf(s.setup.services())))
+	}
+}
+
+// actOnLAN runs the actions that need a gateway of the hosts, or OSPF on them.
+func (s *Script) actOnLAN(verb string, a *action) {
+	w := s.World
+	needsOSPF := verb == "lose-lan-routes" || verb == "hide-routes"
+	switch {
+	case needsOSPF != (w.Policy == HostOSPF), !needsOSPF && !w.Gateway:
+		a.check(errors.New("routes can be lost only with policy=host-ospf, and a gateway only with the option gateway and BGP"))
+	case verb == "filter-at-gateways":
+		w.FilterAtGateways(a.on)
+	case verb == "hide-routes":
+		hosts := a.hosts()
+		a.during(func(on bool) { each(hosts, func(h *Host) { w.HideRoutes(h, on) }) })
+	case verb == "lose-gateway":
+		site := a.oneOf(w.sites)
+		a.during(func(on bool) { w.LoseGateway(site, on) })
+	default:
+		site := a.oneOf(w.sites)
+		a.during(func(on bool) { w.LoseLANRoutes(site, on) })
 	}
 }

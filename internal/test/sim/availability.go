@@ -114,6 +114,9 @@ func (c *client) charge() Excuse {
 	if w.Now().Before(account.roundDue) {
 		return AwaitsRound
 	}
+	if slices.ContainsFunc(w.Hosts, w.awaitsRouters) {
+		return AwaitsRouters
+	}
 	faults := w.faultsSince(account.began.Add(-outageGap))
 	if c.vip.pending > 0 && account.converging < time.Duration(faults)*w.convergenceTime() {
 		account.converging += sampleInterval

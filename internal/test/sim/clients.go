@@ -185,7 +185,7 @@ func (w *World) sampleClients() {
 
 // servedBy reports that a host answers this client, if its packets get there.
 func (c *client) servedBy(h *Host) bool {
-	if h == nil || !c.vip.w.Healthy(h, c.vip.Service) || c.lacksWayBack() {
+	if h == nil || !c.vip.w.Healthy(h, c.vip.Service) || c.lacksWayBack() || c.lacksGatewayAt(h) {
 		return false
 	}
 	return c.admittedBy(h) && h.BlackHoles.listens(c.port)
@@ -194,6 +194,11 @@ func (c *client) servedBy(h *Host) bool {
 // lacksWayBack reports that no host's answer gets to this client.
 func (c *client) lacksWayBack() bool {
 	return c.vip.w.wayBackLost && c.branch == wanRouter && !c.vip.w.Traffic.at(c.port).OneWay
+}
+
+// lacksGatewayAt reports that a host's gateway drops the answers to this client.
+func (c *client) lacksGatewayAt(h *Host) bool {
+	return c.vip.w.lacksGateway(h) && !c.vip.w.Traffic.at(c.port).OneWay
 }
 
 func (c *client) admittedBy(h *Host) bool {
@@ -290,7 +295,7 @@ func (w *World) takeResets(service string) (resets int) {
 
 // server returns the host that accepts a branch's new connections on every port, or nil.
 func (v *VIP) server(p path) *Host {
-	if h := v.arrival(p.branch, p.flow); h != nil && v.w.Healthy(h, v.Service) && !v.blackHolesAt(h).harmsClients() {
+	if h := v.arrival(p.branch, p.flow); h != nil && v.w.Healthy(h, v.Service) && !v.blackHolesAt(h).harmsClients() && !v.w.lacksGateway(h) {
 		return h
 	}
 	return nil

@@ -563,9 +563,10 @@ func (n *node) receivedRoutes(reflected Route) (routes []observed.ReceivedRoute)
 }
 
 func (n *node) kernelRoutes() failover.KernelRoutesObserved {
-	kernel := failover.KernelRoutesObserved{VIPs: map[netip.Prefix]bool{}, IPv4: n.hasSession(), IPv6: n.hasSession() && n.w.hasIPv6()}
+	hasRoutes := n.hasSession() && !n.w.lacksLANRoutes(n.Host)
+	kernel := failover.KernelRoutesObserved{VIPs: map[netip.Prefix]bool{}, IPv4: hasRoutes, IPv6: hasRoutes && n.w.hasIPv6()}
 	for _, vip := range n.w.VIPs { // the node's own route hides all others
-		kernel.VIPs[vip.Prefix] = vip.Reflected(n.Host).Origin != "" && !vip.Offers(n.Host)
+		kernel.VIPs[vip.Prefix] = vip.Reflected(n.Host).Origin != "" && !vip.Offers(n.Host) && !n.lacksVIPRoutes
 	}
 	return kernel
 }
@@ -647,7 +648,10 @@ func (n *node) Send(to netip.Addr, payload []byte) error {
 	return nil
 }
 
-func (n *node) SendVia(_ pathprobe.Gateway, to netip.Addr, payload []byte) error {
+func (n *node) SendVia(gateway pathprobe.Gateway, to netip.Addr, payload []byte) error {
+	if gateway.Fallback && (n.w.lacksGateway(n.Host) || n.w.gatewaysDropProbes) {
+		return nil
+	}
 	n.w.SendRouted(n.Host, to, n.cluster.delivery(to, payload))
 	return nil
 }

@@ -25,6 +25,7 @@ const (
 	CheckPending  Excuse = "a health check has yet to notice"
 	BeingAdded    Excuse = "a new service waits for its main node"
 	AwaitsRound   Excuse = "a silent repair awaits the next round"
+	AwaitsRouters Excuse = "the LAN's routers may be about to recover"
 	NotObserved   Excuse = "no node can observe it"
 	SeveralFaults Excuse = "the bound for several faults is longer"
 	AlarmRaised   Excuse = "three or more faults, and a critical alarm"

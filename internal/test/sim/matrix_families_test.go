@@ -28,6 +28,7 @@ func caseFamilies() []caseFamily {
 		{"durations", durationCases},
 		{"hidden", hiddenCases},
 		{"hours", hourCases},
+		{"lans", lanCases},
 	}
 }
 

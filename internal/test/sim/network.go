@@ -44,6 +44,7 @@ type Network struct {
 	Reflect         bool // routers advertise their best path to the hosts
 	BMP             bool // routers report a filtered route to its host
 	InBandGossip    bool
+	Gateway         bool          // BGP hosts have a gateway besides their routers; bare engines only
 	GossipLag       time.Duration // on top of the measured delay; bare engines only
 	Firewall        Firewall
 	Loss            float64 // of probes and of answers
@@ -157,7 +158,7 @@ func (w *World) filtered(router, origin string, vip netip.Prefix) bool {
 func (w *World) linkUp(l link) bool {
 	for _, end := range []string{l.from, l.to} {
 		if h := w.byName[end]; h != nil {
-			return h.On && h.hasSession()
+			return h.On && h.hasSession() && !w.lacksLANRoutes(h)
 		}
 	}
 	return !w.cut[l.from] && !w.cut[l.to] && !w.timedOut[l.from] && !w.timedOut[l.to]
@@ -226,7 +227,8 @@ func (w *World) GossipPasses(from, to *Host) bool {
 	if from == to {
 		return true
 	}
-	return !w.gossipDrops[[2]*Host{from, to}] && !from.frozen && !to.frozen && (!w.InBandGossip || w.routed(from, to))
+	hasPath := !w.InBandGossip || (w.routed(from, to) && w.answerReaches(from, to))
+	return hasPath && !w.gossipDrops[[2]*Host{from, to}] && !from.frozen && !to.frozen
 }
 
 // Connected reports that gossip passes in both directions.
@@ -340,7 +342,7 @@ func (w *World) answerService(from *Host, source netip.Addr, packet pathprobe.Se
 	}
 	w.driver.ServiceProbeArrived(target, packet)
 	switch holes := vip.blackHolesAt(target); {
-	case !holes.admit(packet.Port, false), holes.has(HostDropsServiceProbes) && packet.Port != 0:
+	case !holes.admit(packet.Port, false), holes.has(HostDropsServiceProbes) && packet.Port != 0, !w.answerReaches(target, from):
 		return 0, false
 	case packet.Port != 0 && w.SYNProxy == ProxyAtHosts:
 		return pathprobe.Proxy, true

@@ -359,6 +359,8 @@ func (v *VIP) Places(h *Host) []announce.Place {
 		case session.Down:
 			place.Why = "the session is down"
 			delete(v.outranked, h)
+		case v.w.lacksLANRoutes(h): // The host reads its route back from its own routing daemon.
+			place.State = announce.Present
 		case session.Refuses, arrived == nil, v.w.Policy == RouterPair && !arrived.Equal(*v.offered[h.Name]):
 			place.Why = "the router does not have it"
 		default:

@@ -96,7 +96,7 @@ func (c *client) releaseIfFailed() {
 		// The withdrawal for a fault that is over may still be on its way.
 		s.interrupted = s.interrupted || (c.vip.Offers(s.home) && c.vip.pending > 0 && c.vip.forward(c.branch, c.flow) == nil)
 		return
-	case c.outlastsOutage(), c.isDroppedEverywhere():
+	case c.outlastsOutage(), c.isDroppedEverywhere(), c.vip.w.awaitsRouters(s.home):
 		s.interrupted = true
 		return
 	default:
@@ -213,6 +213,9 @@ func (c *client) countMove() {
 	}
 	if s.lastServer != nil {
 		s.moves++
+		if s.lastServer.router == c.server.router && w.hasOnlyLANFault(c.server) {
+			w.record(NeedlessMove, NoException, "%s leaves %s for %s, on a LAN whose routers have failed", c, s.lastServer, c.server)
+		}
 	}
 	s.lastServer = c.server
 	if s.moves > len(w.Hosts) {

@@ -71,7 +71,7 @@ func (c *client) captureSend(now time.Time) {
 	c.triedAt = now
 	switch {
 	case !c.admittedBy(h):
-	case c.lacksWayBack() && h.BlackHoles.listens(c.port):
+	case (c.lacksWayBack() || c.lacksGatewayAt(h)) && h.BlackHoles.listens(c.port):
 		a.knownAt = now.Add(synRetransmission)
 		a.answered = true
 	default: // a proxy accepts connections even if its health checks fail

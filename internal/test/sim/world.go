@@ -106,6 +106,7 @@ type World struct {
 	silentUplinks map[string]bool // sites whose uplink carries nothing, and still has its sessions
 	noTransit     map[string]bool // routers that forward nothing for a VIP in another site
 	stalled       map[string]bool // routers that forward nothing, and keep their sessions
+	lanFaults     map[string]lanFault
 	uplinkTimers  map[string]*time.Time
 	timedOut      map[string]bool // silent uplinks whose sessions have ended
 	filters       map[filter]bool
@@ -113,6 +114,7 @@ type World struct {
 	gossipDrops   map[[2]*Host]bool // by sender and receiver
 
 	serviceProbesDropped bool
+	gatewaysDropProbes   bool
 	wayBackLost          bool                   // no answer gets to the branch at the WAN router
 	strangers            map[Stranger]time.Time // since when each kind sends
 
@@ -155,6 +157,7 @@ type Host struct {
 	noticedAt         time.Time // gossip does not notice its loss before
 	timedOut          bool      // its sessions have ended, or not begun, because it is silent or paused
 	neverConnected    bool      // since its start
+	lacksVIPRoutes    bool      // its own table does, and not those of the routers
 	sessionTimer      time.Time
 }
 
@@ -195,7 +198,7 @@ func New(opts Options) (*World, error) {
 		Network: opts.Network, SingleFaultBound: singleFaultBound, Drained: map[string]bool{}, seed: opts.Seed,
 		rand: rand.New(rand.NewPCG(opts.Seed, 2)), quorum: cfg.Cluster.Partition == "quorum", byName: map[string]*Host{},
 		cut: map[string]bool{}, filters: map[filter]bool{}, backdoors: map[filter]bool{}, gossipDrops: map[[2]*Host]bool{},
-		noTransit:     map[string]bool{},
+		noTransit: map[string]bool{}, lanFaults: map[string]lanFault{},
 		silentUplinks: map[string]bool{}, stalled: map[string]bool{}, timedOut: map[string]bool{}, uplinkTimers: map[string]*time.Time{},
 		overrides: map[overrideKey]overrideValue{},
 	}
@@ -324,7 +327,7 @@ func (w *World) Healthy(h *Host, service string) bool {
 
 // works reports that a host serves every client that the routers send to it.
 func (w *World) works(h *Host, service string) bool {
-	return w.Healthy(h, service) && !h.BlackHoles.harmsClients() && !h.linkSilent()
+	return w.Healthy(h, service) && !h.BlackHoles.harmsClients() && !h.linkSilent() && !w.lacksGateway(h)
 }
 
 // canServe reports that a host could announce a healthy service, whatever becomes of its clients' packets.

@@ -1,0 +1,75 @@
+package observed
+
+import (
+	"net/netip"
+	"time"
+
+	"rhid/internal/pathprobe"
+)
+
+// This file records whether this host has a way out of its LAN: a gateway that forwards, and the routes of its OSPF daemon.
+
+// Gap is the latest time in which something that used to work did not. The zero value means that there has been none.
+type Gap struct{ Began, Ended time.Time }
+
+// Lasts reports that the gap has begun, and has not ended.
+func (g Gap) Lasts() bool { return !g.Began.IsZero() && g.Ended.IsZero() }
+
+func (g *Gap) record(lost bool, now time.Time) {
+	switch {
+	case lost && !g.Lasts():
+		*g = Gap{Began: now}
+	case !lost && g.Lasts():
+		g.Ended = now
+	}
+}
+
+// WayOut has the facts about one address family.
+type WayOut struct {
+	Gateway Gap // The host's gateway loses path probes that its routers deliver.
+	Routes  Gap // The kernel has no route of a routing daemon, except perhaps to VIPs.
+
+	toSite, toVIP gatewayTest
+}
+
+// gatewayTest is the result of one kind of probe through the gateway.
+type gatewayTest struct {
+	passes    bool
+	hasPassed bool // A gateway that has always dropped these probes may be a firewall.
+	lost      bool // They have passed before, and are lost now.
+}
+
+// WayOut returns the facts for the address family of a VIP.
+func (n *Network) WayOut(vip netip.Prefix) *WayOut {
+	if vip.Addr().Is4() {
+		return &n.ipv4WayOut
+	}
+	return &n.ipv6WayOut
+}
+
+// ApplyGatewayProbe records the result of a probe through the host's gateway. A probe that gets to another site outranks
+// one of a VIP, because the gateway needs no route to a VIP to forward the answers to clients.
+func (n *Network) ApplyGatewayProbe(target pathprobe.Target, result pathprobe.Result) {
+	way := n.WayOut(target.VIP)
+	test := &way.toSite
+	if target.Kind == pathprobe.GatewayToVIP {
+		test = &way.toVIP
+	}
+	test.passes = len(result.Nodes) > 0
+	test.hasPassed = test.hasPassed || test.passes
+	test.lost = test.hasPassed && result.Lost
+	if lost := way.toSite.lost || (way.toVIP.lost && !way.toSite.passes); lost != way.Gateway.Lasts() {
+		way.Gateway.record(lost, n.node.Now)
+		n.node.Recheck()
+	}
+}
+
+// forgetGateways clears the history of the probes through the gateways, and keeps only what passes now.
+func (n *Network) forgetGateways() {
+	for _, way := range []*WayOut{&n.ipv4WayOut, &n.ipv6WayOut} {
+		way.Gateway = Gap{}
+		for _, test := range []*gatewayTest{&way.toSite, &way.toVIP} {
+			*test = gatewayTest{passes: test.passes, hasPassed: test.passes}
+		}
+	}
+}
