@@ -110,6 +110,8 @@ func (j judge) judgeKernelRoute(vip netip.Prefix, history *kernelRouteHistory) s
 	switch {
 	case j.own.Act.Announcing():
 		*history = kernelRouteHistory{lost: history.lost, hidden: history.lost}
+	case j.lossVerdicts[vip].foreign.isDiverted: // The route is a stranger's. FRR needs a second to replace it when it goes.
+		*history = kernelRouteHistory{}
 	case table.VIPs[vip]:
 		*history = kernelRouteHistory{seen: true}
 		return services.SeesRoute
