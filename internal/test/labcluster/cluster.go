@@ -27,11 +27,7 @@ type Cluster struct {
 // Start builds a topology with this tree's rhid. The caller configures and starts the daemons on the named hosts.
 func Start(tb testing.TB, topology string, hosts ...string) *Cluster {
 	tb.Helper()
-	c := &Cluster{Lab: lab.Start(tb, topology, lab.Options{Rhid: lab.BuildRhid(tb, false)}), tb: tb}
-	for _, name := range hosts {
-		c.Hosts = append(c.Hosts, c.Node(name))
-	}
-	return c
+	return Join(tb, lab.Start(tb, topology, lab.Options{Rhid: lab.BuildRhid(tb, false)}), hosts...)
 }
 
 // TryStatus asks a host for its status once. It reports false if the daemon does not answer, or has no service yet.
