@@ -106,23 +106,19 @@ func (d *deployment) awaitServicesAtHome() {
 
 // announceFromAppliance has a device announce the VIP of atm from its loopback. It draws clients, and refuses them.
 func (d *deployment) announceFromAppliance() {
-	const appliance, vip = "tor-bj2", "10.255.0.10/32"
-	const statement = "vtysh -c configure -c 'router ospf' -c '%snetwork " + vip + " area 10'"
-	isOSPF := d.network.Protocol == banklab.OSPF // With BGP, the router redistributes its addresses.
+	if d.network.Protocol == banklab.BGP {
+		// The active node's route vanishes from what the routers advertise.
+		// A standby tries its own, which wins if the appliance is only a fallback.
+		d.expected.mayVisit = func(s bankService, _ string) bool { return s == atm }
+	}
 	d.allowLossesAt(atm.main)
 	began := time.Now()
-	d.must(appliance, "ip address add "+vip+" dev lo")
-	if isOSPF {
-		d.must(appliance, fmt.Sprintf(statement, ""))
-	}
+	remove := d.network.AnnounceFromLoopback("tor-bj2", "10.255.0.10", "10")
 	d.awaitPage(time.Minute)
 	if !d.hasAlarm(operatorHost, control.AlarmStranger) {
 		d.t.Errorf("no alarm names the stranger:\n%s", d.hosts[operatorHost].ask("rhid status"))
 	}
-	if isOSPF {
-		d.must(appliance, fmt.Sprintf(statement, "no "))
-	}
-	d.must(appliance, "ip address delete "+vip+" dev lo")
+	remove()
 	d.expected.outageLimits[atm.name] = time.Since(began) + mutedSiteWait // "until you act"
 	d.awaitServicesAtHome()
 }
