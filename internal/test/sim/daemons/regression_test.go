@@ -474,7 +474,7 @@ func TestStopWaitsForSuccessorInSameSite(t *testing.T) {
 	play(t, Shape{Nodes: 4, Sites: 2, Services: 1, Announcers: 1, PerSite: true, Failback: "auto"}, func(s *stage) {
 		s.do(refuse("n1"))
 		s.stop("n0")
-		s.after(drainTime+time.Second, "s0", "n2", "n0") // n1's route is refused, so n0 keeps announcing
+		s.after(drainTime+time.Second, "s0", "n0", "n2") // n1's route is refused, so n0 keeps its route and its rank
 		s.do(regain("n1"))
 		s.after(stopTimeout, "s0", "n1", "n2")
 	})
