@@ -78,7 +78,7 @@ func (j judge) judgeVIP(vip netip.Prefix) {
 
 // judgeLoss decides whether lost probes are credible, and whether they are confirmed.
 //
-// A loss is credible if this node's own link works, some node should have a route, and the lost probe is
+// A loss is credible if this node's own link works, an answer has a route back, some node should have a route, and the lost probe is
 // known to pass: a path probe, or the service probe of a port. It is confirmed once it has lasted for loss_time (2 s).
 //
 // Without this rule, a firewall against probes, or a fault of a second, would move a service whose clients are served.
@@ -89,7 +89,7 @@ func (j judge) judgeLoss(vip netip.Prefix) (credible, confirmed bool) {
 	if !path.IsLost() || j.lossVerdicts[vip].foreign.isDiverted {
 		return false, false
 	}
-	isolated := j.net.OwnLinkDown() || (j.own.Disconnected && j.net.RouterSilent())
+	isolated := j.net.OwnLinkDown() || (j.own.Disconnected && j.net.RouterSilent()) || j.lacksWayBack(vip)
 	if isolated || !j.expectsRoute() {
 		return false, false
 	}
