@@ -57,6 +57,8 @@ type Deployment struct {
 	Rhid string
 	// EditFiles may change the files of prepare.sh, such as rhid.yaml, before the lab starts.
 	EditFiles func(dir string)
+	// ManagementGossip moves gossip from the uplinks to the management link. It needs NoMonitor, and excludes AtOnce.
+	ManagementGossip bool
 	// NoMonitor leaves Prometheus and Alertmanager out.
 	NoMonitor bool
 	// AtOnce starts the nodes together with the routers, as containerlab does, and not when the WAN is up.
@@ -74,6 +76,9 @@ func StartDeployment(tb testing.TB, d Deployment) *Network {
 	if out, err := prepare.CombinedOutput(); err != nil {
 		tb.Fatalf("prepare.sh: %v\n%s", err, out)
 	}
+	if d.ManagementGossip {
+		moveGossipToManagement(tb, generated)
+	}
 	if d.EditFiles != nil {
 		d.EditFiles(generated)
 	}
@@ -86,6 +91,9 @@ func StartDeployment(tb testing.TB, d Deployment) *Network {
 	if !d.AtOnce {
 		for _, node := range Nodes() {
 			n.Node(node).Must("sh", "/lab/files/boot.sh", "node")
+			if d.ManagementGossip {
+				n.Node(node).Must("nft", "add rule inet filter input ip saddr 10.8.0.0/24 accept")
+			}
 		}
 	}
 	n.AwaitServicesAtHome()
