@@ -8,6 +8,7 @@ route:
       receiver: on-duty
       group_by: [alertname, cluster, cluster_id]  # a site that fails is one call for each cluster, not fifty
       group_wait: 1s  # the rules have already waited for a failover
+      group_interval: 1s  # by default, a second outage would wait for 5 minutes
       repeat_interval: 10m
 inhibit_rules:
   # While a host is down, its sessions and alarms say nothing new.
