@@ -74,20 +74,24 @@ func TestEveryAdviceFitsIntoATrap(t *testing.T) {
 }
 
 func TestResolvedAlarmSaysThatTheServiceIsStillDown(t *testing.T) {
-	n := newNotifier(config.Notify{})
-	var got string
-	n.send = func(_ context.Context, m Message) (int, error) {
-		got = m.Text()
-		return len(m.Alerts), nil
-	}
-	event := outageEvent("")
-	for _, event.What = range []string{stateFiring, stateResolved} {
-		n.Journal.Add(event)
+	synctest.Test(t, func(t *testing.T) {
+		n := newNotifier(config.Notify{})
+		var got string
+		n.send = func(_ context.Context, m Message) (int, error) {
+			got = m.Text()
+			return len(m.Alerts), nil
+		}
+		event := outageEvent("")
+		for _, event.What = range []string{stateFiring, stateResolved} {
+			n.Journal.Add(event)
+			n.step(t)
+		}
+		<-time.After(outageGap + time.Second)
 		n.step(t)
-	}
-	if want := "RESOLVED: pos, after 0 s; pos is down; was all-down"; got != want {
-		t.Errorf("got %q, want %q", got, want)
-	}
+		if want := "RESOLVED: pos, after 0 s; pos is down; was all-down"; got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	})
 }
 
 func TestAdviceFollowsTheCause(t *testing.T) {

@@ -146,6 +146,9 @@ func (n *Notifier) pendingAlarms(now time.Time) []Alert {
 		if firing && !n.notified[id] && (isToldOtherwise || now.Before(n.dueAt(a)) || n.isToldByFailover(a)) {
 			continue
 		}
+		if n.awaitsEndOfOutage(a) {
+			continue
+		}
 		if pagedAs[leaders[id]] == id {
 			a = a.withAdviceOf(n.alarms[leaders[id]])
 		}

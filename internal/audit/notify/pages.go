@@ -57,6 +57,33 @@ func (n *Notifier) trackOutages(now time.Time) {
 		o.seenAt = now
 		n.outages[a.Service] = o
 	}
+	n.endAlarmsTogether()
+}
+
+// awaitsEndOfOutage reports that an alarm has ended, while its outage may go on under another alarm. The receiver must not
+// hear of the end yet.
+func (n *Notifier) awaitsEndOfOutage(a *trackedAlarm) bool {
+	_, lasts := n.outages[a.Service]
+	return lasts && a.isOutage() && !a.isFiring()
+}
+
+// endAlarmsTogether gives the ended alarms of an outage the time and the service's state of the one that has ended last.
+func (n *Notifier) endAlarmsTogether() {
+	if len(n.outages) == 0 {
+		return
+	}
+	last := map[string]*trackedAlarm{}
+	for _, a := range n.alarms {
+		if n.awaitsEndOfOutage(a) && (last[a.Service] == nil || a.Ends.After(last[a.Service].Ends)) {
+			last[a.Service] = a
+		}
+	}
+	for id, a := range n.alarms {
+		if n.awaitsEndOfOutage(a) && n.notified[id] {
+			a.Ends = last[a.Service].Ends
+			a.ServiceStateAtEnd = last[a.Service].ServiceStateAtEnd
+		}
+	}
 }
 
 // dueAt returns when the beginning of an alarm may be sent.

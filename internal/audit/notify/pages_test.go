@@ -140,6 +140,19 @@ func TestWhatAFaultSends(t *testing.T) {
 			},
 			[]string{"10s clients-failing web begins"},
 		},
+		"the page ends only with the outage": {
+			[]entry{
+				{at: 2, onset: 2, until: 20, code: failing, subject: "web@a"}, {at: 22, onset: 22, until: 40, code: unreachable, subject: "web"},
+			},
+			[]string{
+				"10s clients-failing web@a begins", "22s vip-unreachable web begins",
+				"43s clients-failing web@a ends", "43s vip-unreachable web ends",
+			},
+		},
+		"a second outage pages as fast as the first": {
+			[]entry{{at: 2, onset: 2, code: failing, subject: "atm@a"}, {at: 32, onset: 32, code: failing, subject: "pos@a"}},
+			[]string{"10s clients-failing atm@a begins", "40s clients-failing pos@a begins"},
+		},
 		"the cause is found after the page": {
 			[]entry{{at: 2, onset: 2, code: unreachable, subject: "web"}, {at: 30, onset: 2, code: failing, subject: "web@b", cause: firewall}},
 			[]string{"10s vip-unreachable web begins", "35s vip-unreachable web begins host-firewall again"},
