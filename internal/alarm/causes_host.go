@@ -5,3 +5,6 @@ const CauseCutOff Cause = "cut-off"
 
 // CauseNoAdjacency is a cause of the alarm neighbour-down: the local routing daemon runs, and has no OSPF adjacency.
 const CauseNoAdjacency Cause = "no-adjacency"
+
+// CauseStalled is a cause of the alarm overloaded: the daemon's process has not run for seconds.
+const CauseStalled Cause = "stalled"

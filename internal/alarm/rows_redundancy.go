@@ -593,15 +593,24 @@ func redundancyRows() []Row {
 			Follows: nil,
 			Grade:   GradeProblem, Command: readRunbook,
 			English: Text{
-				Title:   "The node is overloaded",
-				Meaning: "The node is overloaded, and takes over no more services.",
-				Advice:  "Add nodes, or move a service away with `rhid switch`.",
+				Title: "The node is overloaded",
+				Meaning: "The node is overloaded, and takes over no more services. With the cause `stalled`, its daemon has had no CPU time " +
+					"for 2 s or more, and the alarm ends 45 s after the last such stall.",
+				Advice: "Add nodes, or move a service away with `rhid switch`.",
 			},
 			Chinese: Text{
 				Title:   "过载",
-				Meaning: "节点过载，不再接管更多服务。",
+				Meaning: "节点过载，不再接管更多服务。若原因为 `stalled`，则是其守护进程有 2 秒或更久未获得 CPU 时间；告警在最后一次停顿 45 秒后结束。",
 				Advice:  "增加节点，或用 `rhid switch` 迁走服务。",
 			},
+			Variants: []Variant{{
+				Cause: CauseStalled, Grade: GradeProblem,
+				Command:      "vmstat 1 10 # on that node; look at the columns r, si, so and st",
+				EnglishTitle: "The host stalls", ChineseTitle: "主机停顿",
+				English: "Look for a lack of CPU time or memory on that host, and for snapshots or migrations of its virtual machine. " +
+					"To the other nodes and the routers, a stall looks like a fault of the network, so it can move services.",
+				Chinese: "请排查该主机是否缺少 CPU 时间或内存，以及其虚拟机是否在做快照或迁移。在其他节点和路由器看来，停顿与网络故障无异，因此可能引起服务切换。",
+			}},
 		},
 		{
 			Code: "lost-again", Severity: Warning, Scope: OneNode, Headline: Healthy, FromDrift: false,

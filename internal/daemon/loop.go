@@ -10,6 +10,7 @@ import (
 
 	"rhid/checks"
 	"rhid/cluster"
+	"rhid/internal/api/control"
 	"rhid/internal/api/report"
 	"rhid/internal/audit/recording"
 	"rhid/internal/config/model"
@@ -40,6 +41,9 @@ type loop struct {
 	stalls *stallDetector
 	pace   report.Pace
 	drills []drill.Record // the finished drills, oldest first
+
+	pastStalls report.Stalls
+	failovers  map[string]uint64 // by service; nil until the first
 
 	backends   model.Backends // the settings that the backends have
 	hasOldVIPs bool           // the backends still include VIPs of an earlier configuration
@@ -190,6 +194,7 @@ func (l *loop) collectCheckEvents(first checks.Event) failover.ChecksChanged {
 func (l *loop) step(events ...failover.Event) {
 	now := time.Now()
 	if gap := l.stalls.takePause(); gap >= stallAfter {
+		l.pastStalls.Add(gap, now)
 		events = slices.Insert(events, 0, failover.Event(failover.Stalled{For: gap}))
 	}
 	events = append(events, l.observe(now)...)
@@ -234,6 +239,7 @@ func (l *loop) applyEffects(effects failover.Effects, began time.Time) {
 	l.applyDrillEffects(&effects)
 	for _, entry := range effects.Journal {
 		l.journal.record(entry.Level, entry.Event)
+		l.countFailover(&entry.Event)
 	}
 	l.routeRecorder.Update(effects.Exports, began)
 	if effects.BecameReady {
@@ -243,6 +249,17 @@ func (l *loop) applyEffects(effects failover.Effects, began time.Time) {
 	if !effects.NextWake.IsZero() {
 		l.timer.Reset(time.Until(effects.NextWake))
 	}
+}
+
+// countFailover counts an event if it says that this node has replaced a failed node, and not in a drill.
+func (l *loop) countFailover(e *control.Event) {
+	if e.Kind != control.EventFailover || e.Drill {
+		return
+	}
+	if l.failovers == nil {
+		l.failovers = map[string]uint64{}
+	}
+	l.failovers[e.Service]++
 }
 
 // timeWithdrawal records how long after the verdict a service's routes were gone.

@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"time"
 
@@ -73,6 +74,8 @@ func (l *loop) fill(s *report.Snapshot) {
 	s.DNS = l.dns.observe(time.Now())
 	s.Now = time.Now()
 	s.Pace = l.pace
+	s.Stalls = l.pastStalls
+	s.Failovers = maps.Clone(l.failovers)
 	s.Strangers = l.foreignRoutes.alarms
 	s.Latency = l.d.latency.Load().Status()
 	s.Alarms = append(s.Alarms, l.drillAlarms()...)

@@ -65,7 +65,8 @@ func (f *causeFinder) cause(a *Alarm) int {
 	if i := f.lostAddressCause(a); i >= 0 {
 		return i
 	}
-	if i, decided := f.isolationCause(a); decided {
+	stall := f.stallCause(a) // A stall explains an isolation, and otherwise only what no other alarm does.
+	if i, decided := f.isolationCause(a); decided && stall < 0 {
 		return i
 	}
 	for _, rule := range a.Row().Follows {
@@ -78,7 +79,7 @@ func (f *causeFinder) cause(a *Alarm) int {
 			}
 		}
 	}
-	return -1
+	return stall
 }
 
 // scope returns the scope in which to look for the cause of an alarm.
@@ -119,6 +120,23 @@ func (f *causeFinder) lostAddressCause(a *Alarm) int {
 	case AlarmIsolated, AlarmNodeDead, AlarmNeighbourDown, AlarmBFDDown, AlarmForwarding, "udp-lost", "said-dead":
 		for _, i := range f.find(AlarmHost, "node "+cmp.Or(a.Node, f.self)) {
 			if f.alarms[i].What == HostNodeAddress {
+				return i
+			}
+		}
+	}
+	return -1
+}
+
+// stallCause returns the alarm that a host stalls, if a is about that host's lost packets or sessions, and is not older than
+// the stalls. Otherwise it returns -1.
+func (f *causeFinder) stallCause(a *Alarm) int {
+	switch a.Code {
+	case AlarmIsolated, AlarmNodeDead, AlarmNeighbourDown, AlarmBFDDown, AlarmRouteGone, AlarmSteppedDown, AlarmProbesFiltered,
+		"udp-lost", "said-dead":
+		for _, i := range f.find(AlarmOverloaded, "node "+cmp.Or(f.node(a), f.self)) {
+			stall := &f.alarms[i]
+			isOlder := !a.Since.IsZero() && a.Since.Before(stall.Since)
+			if stall.Cause == alarm.CauseStalled && !isOlder {
 				return i
 			}
 		}

@@ -57,7 +57,9 @@ type Snapshot struct {
 	DNS                  DNS
 	Latency              *latency.Status // nil unless a name prefers latency
 	Pace                 Pace
-	Shadow               *control.Shadow // nil unless the daemon runs in shadow mode
+	Stalls               Stalls
+	Failovers            map[string]uint64 // how often this node has replaced a failed node, by service
+	Shadow               *control.Shadow   // nil unless the daemon runs in shadow mode
 }
 
 // Pace holds the event loop's latency histograms.

@@ -82,6 +82,7 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 		set(boolValue(notReadyReason(snap) == ""))
 	e.histogram("decision_duration_seconds", "Time from an input to a decision.").add(snap.Pace.Decisions)
 	e.histogram("withdraw_duration_seconds", "Time from a verdict until no router has a route of the service.").add(snap.Pace.Withdraws)
+	e.counter("stalls_total", "Times that the daemon got no CPU time for 2 s or more.").set(float64(snap.Stalls.Total))
 	e.clusterInfo(snap)
 	e.alarms(st.Alarms)
 	e.advice(st.Alarms)
@@ -172,9 +173,11 @@ func (e exposition) redundancy(snap *report.Snapshot) {
 	expected := e.gauge("service_standbys_expected", "Standbys that the service would have if no node had failed.", "service")
 	drilled := e.gauge("service_in_drill", "Whether a drill affects the service while no real fault does.", "service")
 	failed := e.gauge("service_cannot_serve", "A node that is up and cannot serve the service. Always 1.", "service", "node", "reason")
+	failovers := e.counter("service_failovers_total", "Times that this node has replaced a failed node, except in drills.", "service")
 	for i := range snap.Services {
 		name := snap.Services[i].Model.Name
 		r := &snap.Services[i].Redundancy
+		failovers.set(float64(snap.Failovers[name]), name)
 		standbys.set(float64(r.Standbys), name)
 		expected.set(float64(r.StandbysExpected), name)
 		if snap.Services[i].InDrill {

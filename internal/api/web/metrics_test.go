@@ -98,6 +98,8 @@ services:
 		c.Took.Add(3 * time.Millisecond)
 		s.Runs[spec.ID] = c
 	}
+	s.Stalls.Add(3*time.Second, since)
+	s.Failovers = map[string]uint64{"s0": 2}
 	s.Pace.Decisions.Add(time.Minute)
 	s.Pace.Withdraws.Add(15 * time.Millisecond)
 	s.View = &cluster.View{
@@ -177,6 +179,8 @@ rhid_ready 1
 rhid_service_announced{service="s0"} 1
 rhid_service_announced{service="s1"} 0
 rhid_service_differs_timestamp_seconds{service="s0"} 1.7000000005e+09
+rhid_service_failovers_total{service="s0"} 2
+rhid_service_failovers_total{service="s1"} 0
 rhid_service_fitness{service="s0"} 5
 rhid_service_fitness{service="s1"} 5
 rhid_service_handover{node="lb-1",service="s0",state="awaiting-proof"} 1
@@ -198,6 +202,7 @@ rhid_service_verified{level="route",service="s0"} 1
 rhid_service_verified{level="route",service="s1"} 0
 rhid_service_verified{level="service",service="s0"} 0
 rhid_service_verified{level="service",service="s1"} 0
+rhid_stalls_total 1
 rhid_vip_client_attempts{node="lb-1",port="443",protocol="tcp",result="completed",service="s0",vip="10.200.0.1/32"} 13
 rhid_vip_client_attempts{node="lb-1",port="443",protocol="tcp",result="failed",service="s0",vip="10.200.0.1/32"} 1
 rhid_vip_clients{node="lb-1",port="443",protocol="tcp",service="s0",verdict="served",vip="10.200.0.1/32"} 1

@@ -260,7 +260,7 @@ func (s *soak) nodeProblem(node string) string {
 		}
 	}
 	for _, alarm := range status.Alarms {
-		if alarm.Code != "said-dead" { // it reports a past event
+		if alarm.Code != "said-dead" && alarm.Cause != "stalled" { // these report past events
 			return fmt.Sprintf("alarm %+v", alarm)
 		}
 	}
