@@ -67,13 +67,19 @@ func query(expr string, minute int, want map[string]float64) fields {
 // runPromtool evaluates the shipped rules over the targets' history, and then the queries.
 func runPromtool(t *testing.T, targets []target, queries ...fields) {
 	t.Helper()
+	testRules(t, "1m", inputSeries(targets), queries...)
+}
+
+// testRules evaluates the shipped rules over series that have a sample for each interval, and then the queries.
+func testRules(t *testing.T, interval string, input []fields, queries ...fields) {
+	t.Helper()
 	rules, err := filepath.Abs("monitoring/rhid.rules.yml")
 	if err != nil {
 		t.Fatal(err)
 	}
 	text, err := json.Marshal(fields{
-		"rule_files": []string{rules}, "evaluation_interval": "1m",
-		"tests": []fields{{"interval": "1m", "input_series": inputSeries(targets), "promql_expr_test": queries}},
+		"rule_files": []string{rules}, "evaluation_interval": interval,
+		"tests": []fields{{"interval": interval, "input_series": input, "promql_expr_test": queries}},
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -5,8 +5,8 @@ tests:
   - name: a service that nobody announces is one alert, and one that is drained is none
     interval: 5s
     input_series:
-      - {series: 'rhid_service_holders{service="atm",instance="a"}', values: "1 0 0 0 1"}
-      - {series: 'rhid_service_holders{service="atm",instance="b"}', values: "1 0 0 0 1"}
+      - {series: 'rhid_service_holders{service="atm",instance="a"}', values: "1 0 0 0 1x4"}
+      - {series: 'rhid_service_holders{service="atm",instance="b"}', values: "1 0 0 0 1x4"}
       - {series: 'rhid_service_holders_wanted{service="atm",instance="a"}', values: "1x4"}
       - {series: 'rhid_service_holders{service="old",instance="a"}', values: "0x4"}
       - {series: 'rhid_service_holders_wanted{service="old",instance="a"}', values: "0x4"}
@@ -17,7 +17,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, service: atm}
             exp_annotations: {summary: "atm: no router has a route of any host, and no client reaches it", description: 'Run "rhid explain atm" on any node for the advice.'}
-      - {eval_time: 20s, alertname: RhidNoHolder}
+      - {eval_time: 35s, alertname: RhidNoHolder}
       - {eval_time: 20s, alertname: RhidFewHolders}
   - name: a new service that waits for its main node pages only when a node calls it down
     interval: 5s
@@ -77,7 +77,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, service: atm, vip: 10.255.0.10/32, from_site: sh}
             exp_annotations: {summary: "atm: 10.255.0.10/32 is announced but unreachable from site sh", description: 'Run "rhid explain atm" on any node for the advice.'}
-      - {eval_time: 10s, alertname: RhidVIPUnreachable}
+      - {eval_time: 25s, alertname: RhidVIPUnreachable}
   - name: failing clients and a full proxy alert once, however many nodes report them, and served clients do not
     interval: 5s
     input_series:

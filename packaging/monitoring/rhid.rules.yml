@@ -46,8 +46,8 @@ groups:
             unless on (cluster, last_node) rhid:target:up{last_node!=""} == 1)
           unless group without (instance, cluster_id, last_node) (rhid:target:up == 1)
 
-      # Part 2: every node reports the whole cluster, so these rules merge the nodes' reports. The last line of each is for
-      # targets whose cluster is not known.
+      # Part 2: every node reports the whole cluster, so these rules merge the nodes' reports. The line "or ignoring (cluster_id)"
+      # is for targets whose cluster is not known. Part 3 explains the lines with "cluster:silent:info".
 
       - record: cluster:rhid_alarms:max
         expr: |
@@ -109,12 +109,14 @@ groups:
             rhid_vip_path{state="unreachable"}
               * ignoring (cluster_id, service, vip, from_site, state, node) group_left (cluster_id) topk without (cluster_id) (1, rhid:target:info)
             or ignoring (cluster_id) rhid_vip_path{state="unreachable"})
+          or (cluster:vip_unreachable:max and ignoring (service, vip, from_site) cluster:silent:info)
       - record: cluster:rhid_vip_clients:max
         expr: |
           max without (instance, vip) (
             rhid_vip_clients
               * ignoring (cluster_id, service, node, vip, protocol, port, verdict) group_left (cluster_id) topk without (cluster_id) (1, rhid:target:info)
             or ignoring (cluster_id) rhid_vip_clients)
+          or (cluster:rhid_vip_clients:max and ignoring (service, node, protocol, port, verdict) cluster:silent:info)
       - record: cluster:rhid_intent_set_timestamp_seconds:max
         expr: |
           max without (instance) (
@@ -127,6 +129,7 @@ groups:
             rhid_outage_advice_info
               * ignoring (cluster_id, service, code, cause, advice) group_left (cluster_id) topk without (cluster_id) (1, rhid:target:info)
             or ignoring (cluster_id) rhid_outage_advice_info)
+          or (cluster:rhid_outage_advice_info:max and ignoring (service, code, cause, advice) cluster:silent:info)
       # The advice for each outage. A node that knows the cause has better advice than one that does not.
       - record: cluster:outage_advice:info
         expr: cluster:rhid_outage_advice_info:max{cause!=""} or ignoring (code, cause, advice) cluster:rhid_outage_advice_info:max
@@ -138,8 +141,63 @@ groups:
           or 0 * max without (state) (cluster:rhid_service_state:max)
           or (0 * cluster:service_served:bool and ignoring (service) cluster:silent:info)
 
-      # Part 3: the alerts. Labels that differ within a cluster, such as a site, split the results of part 2. An alert that
-      # needs all nodes to agree therefore ends with "unless on (cluster, cluster_id, service)", which asks the other parts.
+      # Part 3: the signs of an outage, and how long it lasts. Labels that differ within a cluster, such as a site, split the results
+      # of part 2. A rule that needs all nodes to agree therefore has "unless on (cluster, cluster_id, service)", which asks the other parts.
+      #
+      # A failed scrape removes a target's series at once, which would restart an alert's wait. A rule that ends with
+      # "cluster:silent:info" therefore keeps its last result while no node answers.
+
+      # A service that a rollout adds has no route until its main node is reloaded. No node calls it down meanwhile.
+      - record: cluster:no_holder:info
+        expr: |
+          group without () (cluster:rhid_service_holders:max == 0) and cluster:rhid_service_holders_wanted:max > 0
+          unless cluster:service_served:bool == 1
+          unless on (cluster, cluster_id, service) cluster:rhid_service_holders:max{cluster_id!=""} > 0
+          unless (max without (state) (cluster:rhid_service_state:max{state="unverified"}) == 1
+            unless max without (state) (cluster:rhid_service_state:max{state="down"}) == 1)
+          or (cluster:no_holder:info and ignoring (service) cluster:silent:info)
+      # A service is down, and no operator has drained it.
+      - record: cluster:service_down:info
+        expr: |
+          max without (state) (cluster:rhid_service_state:max{state="down"}) and cluster:rhid_service_holders_wanted:max > 0
+          unless cluster:service_served:bool == 1
+          unless on (cluster, cluster_id, service) cluster:service_served:bool{cluster_id!=""} == 1
+          or (cluster:service_down:info and ignoring (service) cluster:silent:info)
+      - record: cluster:critical_alarm:info
+        expr: |
+          group without () (cluster:rhid_alarms:max{code=~"all-down|dns-name-down|vip-stranger|vip-split"} > 0)
+          or (cluster:critical_alarm:info and ignoring (code) cluster:silent:info)
+      # This is 1 while there is any sign of an outage. It has the label service, or else the code of an alarm.
+      # Only one node may see a sign, so the last result also stays for a minute after any node has stopped answering.
+      - record: cluster:outage_seen:info
+        expr: |
+          group by (cluster, cluster_id, service) (
+            cluster:no_holder:info or cluster:service_down:info or cluster:vip_unreachable:max
+            or cluster:rhid_vip_clients:max{verdict=~"failing|overloaded"}
+            or cluster:outage_advice:info{code=~"all-down|proxy-full|clients-failing"})
+          or group by (cluster, cluster_id, code) (cluster:critical_alarm:info)
+          or (cluster:outage_seen:info
+            and on (cluster, cluster_id) (cluster:silent:info or (rhid:target:up == 0 and max_over_time(rhid:target:up[1m]) == 1)))
+      # An outage lasts until 15 s after its last sign, because the signs pause while rhid tries the next node.
+      - record: cluster:outage:info
+        expr: max_over_time(cluster:outage_seen:info[15s])
+      # These alerts have paged for an outage that still lasts. Each of them goes on firing with the labels that it paged with,
+      # because Alertmanager would take other labels for the end of one outage and the beginning of another.
+      - record: cluster:paged:info
+        expr: |
+          group without (alertstate, severity) (ALERTS{alertstate="firing",severity="critical",alertname=~"Rhid.*"})
+          and on (cluster, cluster_id, service) cluster:outage:info
+      # How often each node has replaced a failed node of a service. Planned moves and drills are no failovers.
+      - record: rhid:service_failovers:increase15m
+        expr: increase(rhid_service_failovers_total[15m]) > 0
+      - record: cluster:service_failovers:increase15m
+        expr: |
+          sum without (instance) (
+            rhid:service_failovers:increase15m
+              * ignoring (cluster_id, service) group_left (cluster_id) topk without (cluster_id) (1, rhid:target:info)
+            or ignoring (cluster_id) rhid:service_failovers:increase15m)
+
+      # Part 4: the alerts.
 
       - alert: RhidClusterDown
         expr: cluster:silent:info
@@ -148,14 +206,8 @@ groups:
         annotations:
           summary: "no node of the cluster{{ with $labels.cluster_id }} {{ . }}{{ end }} answers; its services are probably down"
           description: Check the hosts and the network to them. On a host that is running, run "systemctl status rhid".
-      # A service that a rollout adds has no route until its main node is reloaded. No node calls it down meanwhile.
       - alert: RhidNoHolder
-        expr: |
-          cluster:rhid_service_holders:max == 0 and cluster:rhid_service_holders_wanted:max > 0
-          unless cluster:service_served:bool == 1
-          unless on (cluster, cluster_id, service) cluster:rhid_service_holders:max{cluster_id!=""} > 0
-          unless (max without (state) (cluster:rhid_service_state:max{state="unverified"}) == 1
-            unless max without (state) (cluster:rhid_service_state:max{state="down"}) == 1)
+        expr: cluster:no_holder:info or ignoring (alertname) cluster:paged:info{alertname="RhidNoHolder"}
         for: 5s
         labels: {severity: critical}
         annotations:
@@ -163,22 +215,30 @@ groups:
           description: &advice >-
             {{ with printf "cluster:outage_advice:info{cluster=%q,cluster_id=%q,service=%q}" $labels.cluster $labels.cluster_id $labels.service | query -}}
             {{ . | first | label "advice" }}{{ else }}Run "rhid explain {{ $labels.service }}" on any node for the advice.{{ end }}
+      # The alert has no service if no node gives advice for the alarm.
       - alert: RhidAllDown
-        expr: max without (code) (cluster:rhid_alarms:max{code="all-down"}) > 0
+        expr: |
+          max without (code, cause, advice) (cluster:outage_advice:info{code="all-down"})
+          or ignoring (alertname)
+            (cluster:paged:info{alertname="RhidAllDown",service!=""}
+              or (cluster:paged:info{alertname="RhidAllDown"} and on (cluster, cluster_id) cluster:outage:info{code="all-down"}))
+          or ignoring (alertname, service) max without (code) (cluster:critical_alarm:info{code="all-down"})
         for: 5s
         labels: {severity: critical}
         annotations:
-          summary: "no node can serve a service whose route is kept; rhid status shows which"
+          summary: "no node can serve {{ with $labels.service }}{{ . }}, whose route is kept{{ else }}a service whose route is kept; rhid status shows which{{ end }}"
           description: Repair the service, or correct the health check that "rhid explain" names.
-      # One outage pages under one name: while one of the next four alerts or RhidNoHolder fires for a service, the others do not.
+      # One outage pages under one name: while any critical alert fires for a service, the next four alerts do not begin.
+      # Only a further site or VIP that becomes unreachable pages again.
       # An alarm without a verdict on a port, such as that of a full server's health check, gives an alert without a port.
       - alert: RhidProxyFull
         expr: |
           (max without (verdict, protocol) (cluster:rhid_vip_clients:max{verdict="overloaded"})
             or ignoring (node, protocol, port) max without (code, cause, advice) (cluster:outage_advice:info{code="proxy-full"}))
           unless ignoring (alertname, alertstate, severity, vip, from_site, node, protocol, port)
-            ALERTS{alertstate="firing",alertname=~"RhidNoHolder|RhidClientsFailing|RhidVIPUnreachable|RhidServiceDown"}
+            ALERTS{alertstate="firing",alertname=~"RhidNoHolder|RhidAllDown|RhidProxyFull|RhidClientsFailing|RhidVIPUnreachable|RhidServiceDown"}
           unless ignoring (code, cause, advice, vip, from_site, node, protocol, port) cluster:outage_advice:info{code="all-down"}
+          or ignoring (alertname) cluster:paged:info{alertname="RhidProxyFull"}
         for: 5s
         labels: {severity: critical}
         annotations:
@@ -189,8 +249,9 @@ groups:
           (max without (verdict) (cluster:rhid_vip_clients:max{verdict="failing"})
             or ignoring (node, protocol, port) max without (code, cause, advice) (cluster:outage_advice:info{code="clients-failing"}))
           unless ignoring (alertname, alertstate, severity, vip, from_site, node, protocol, port)
-            ALERTS{alertstate="firing",alertname=~"RhidNoHolder|RhidProxyFull|RhidVIPUnreachable|RhidServiceDown"}
+            ALERTS{alertstate="firing",alertname=~"RhidNoHolder|RhidAllDown|RhidProxyFull|RhidClientsFailing|RhidVIPUnreachable|RhidServiceDown"}
           unless ignoring (code, cause, advice, vip, from_site, node, protocol, port) cluster:outage_advice:info{code="all-down"}
+          or ignoring (alertname) cluster:paged:info{alertname="RhidClientsFailing"}
         for: 5s
         labels: {severity: critical}
         annotations:
@@ -200,48 +261,79 @@ groups:
         expr: |
           cluster:vip_unreachable:max
           unless ignoring (alertname, alertstate, severity, vip, from_site, node, protocol, port)
-            ALERTS{alertstate="firing",alertname=~"RhidNoHolder|RhidProxyFull|RhidClientsFailing|RhidServiceDown"}
+            ALERTS{alertstate="firing",alertname=~"RhidNoHolder|RhidAllDown|RhidProxyFull|RhidClientsFailing|RhidServiceDown"}
           unless ignoring (code, cause, advice, vip, from_site, node, protocol, port) cluster:outage_advice:info{code="all-down"}
+          or ignoring (alertname) cluster:paged:info{alertname="RhidVIPUnreachable"}
         for: 5s
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.service }}: {{ $labels.vip }} is announced but unreachable{{ with $labels.from_site }} from site {{ . }}{{ end }}"
           description: *advice
-      # A service is down, no operator has drained it, and none of the alerts above has lasted, as while the nodes are tried in turn.
+      # A service is down, and none of the alerts above has lasted, as while the nodes are tried in turn.
       - alert: RhidServiceDown
         expr: |
-          max without (state) (cluster:rhid_service_state:max{state="down"}) and cluster:rhid_service_holders_wanted:max > 0
-          unless cluster:service_served:bool == 1
-          unless on (cluster, cluster_id, service) cluster:service_served:bool{cluster_id!=""} == 1
+          cluster:service_down:info
           unless ignoring (alertname, alertstate, severity, vip, from_site, node, protocol, port)
-            ALERTS{alertstate="firing",alertname=~"RhidNoHolder|RhidProxyFull|RhidClientsFailing|RhidVIPUnreachable"}
-          unless ignoring (alertname, alertstate, severity, service) ALERTS{alertname="RhidAllDown"}
+            ALERTS{alertstate="firing",alertname=~"RhidNoHolder|RhidAllDown|RhidProxyFull|RhidClientsFailing|RhidVIPUnreachable|RhidServiceDown"}
+          unless ignoring (alertname, alertstate, severity) ALERTS{alertname="RhidAllDown"}
+          unless ignoring (alertname, alertstate, severity, service) ALERTS{alertname="RhidAllDown",service=""}
+          or ignoring (alertname) cluster:paged:info{alertname="RhidServiceDown"}
         for: 8s
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.service }} is down for its clients; rhid status says why"
           description: *advice
       - alert: RhidDNSNameDown
-        expr: max without (code) (cluster:rhid_alarms:max{code="dns-name-down"}) > 0
+        expr: |
+          max without (code) (cluster:critical_alarm:info{code="dns-name-down"})
+          or ignoring (alertname)
+            (cluster:paged:info{alertname="RhidDNSNameDown"} and on (cluster, cluster_id) cluster:outage:info{code="dns-name-down"})
         for: 5s
         labels: {severity: critical}
         annotations:
           summary: "no site can serve a DNS name; rhid status names shows which"
           description: In one of the sites, repair the service or link that "rhid status" names.
       - alert: RhidVIPStranger
-        expr: max without (code) (cluster:rhid_alarms:max{code="vip-stranger"}) > 0
+        expr: |
+          max without (code) (cluster:critical_alarm:info{code="vip-stranger"})
+          or ignoring (alertname)
+            (cluster:paged:info{alertname="RhidVIPStranger"} and on (cluster, cluster_id) cluster:outage:info{code="vip-stranger"})
         for: 5s
         labels: {severity: critical}
         annotations:
           summary: "a router uses a route to a VIP from outside the cluster; rhid status names its origin"
           description: &withdraw Find the route's origin from the AS path or OSPF router ID in "rhid status", and withdraw the route there.
       - alert: RhidVIPSplit
-        expr: max without (code) (cluster:rhid_alarms:max{code="vip-split"}) > 0
+        expr: |
+          max without (code) (cluster:critical_alarm:info{code="vip-split"})
+          or ignoring (alertname)
+            (cluster:paged:info{alertname="RhidVIPSplit"} and on (cluster, cluster_id) cluster:outage:info{code="vip-split"})
         for: 5s
         labels: {severity: critical}
         annotations:
           summary: "a more specific route diverts a part of a VIP block; rhid status names its origin"
           description: *withdraw
+      # The next two alerts count what has happened, so they need neither a fault that lasts nor scrapes that all succeed.
+      # The limit is three failovers; increase() gives no whole numbers.
+      - alert: RhidServiceFlapping
+        expr: |
+          cluster:service_failovers:increase15m
+          and on (cluster, cluster_id, service) sum by (cluster, cluster_id, service) (cluster:service_failovers:increase15m) > 2.5
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.service }} keeps moving: it has failed over three times or more in 15 minutes"
+          description: Each move can reset the clients' connections. "rhid audit show --since 15m" gives the reason for each failover.
+      - alert: RhidHostStalls
+        expr: |
+          (increase(rhid_stalls_total[5m]) > 0)
+            * ignoring (cluster_id) group_left (cluster_id) topk without (cluster_id) (1, rhid:target:info)
+          or ignoring (cluster_id) (increase(rhid_stalls_total[5m]) > 0)
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: the host stalls; rhid got no CPU time for seconds"
+          description: >-
+            To the other nodes and the routers, a stall looks like a fault of the network. Look for a lack of CPU time or memory
+            on the host, and for snapshots or migrations of its virtual machine.
       - alert: RhidHandoverBlocked
         expr: max without (state) (cluster:rhid_service_handover:max{state="blocked"})
         for: 30s
