@@ -52,6 +52,7 @@ func TestAlertmanagerResolvesDespiteAClockLead(t *testing.T) {
 	first := newNotifier(conf)
 	first.addOutage(stateFiring)
 	first.step(t)
+	<-time.After(outageGap) // The end of an outage is not sent sooner.
 	end := time.Now().Add(3 * time.Second)
 	first.Journal.Add(control.Event{Time: end, Kind: "alarm", Code: control.AlarmNoHolder, Subject: "pos", What: stateResolved})
 	first.step(t)
