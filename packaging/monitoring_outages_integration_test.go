@@ -96,7 +96,8 @@ func pauseDaemons(network *banklab.Network, nodes ...string) {
 	time.Sleep(pause)
 }
 
-// Every firewall loses the port of atm, and 30 s later that of pos. Both outages last while the daemons are paused, all at once and in turn.
+// Every firewall loses the port of atm, and 30 s later that of pos.
+// Both outages last while the daemons are paused, all at once and in turn.
 func TestOutagesPageAndStallsAreMailed(t *testing.T) {
 	network, in := startWithInbox(t)
 	closePort := func(service, vip string, port int) time.Time {

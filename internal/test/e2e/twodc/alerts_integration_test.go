@@ -78,8 +78,8 @@ func (d *dc) prepareScraping() {
 	}
 	text := regexp.MustCompile(`(?m)^( +for:) .*`).ReplaceAllString(string(rules), "$1 1s")
 	a1 := d.Node("a1")
-	a1.WriteFile("/tmp/rhid.rules.yml", strings.NewReplacer("> 86400", "> 1", "[15m]", "[5s]", "[5m]", "[5s]", "[1m]", "[5s]", "[15s]", "[2s]").
-		Replace(text))
+	shorter := strings.NewReplacer("> 86400", "> 1", "[15m]", "[5s]", "[5m]", "[5s]", "[1m]", "[5s]", "[15s]", "[2s]")
+	a1.WriteFile("/tmp/rhid.rules.yml", shorter.Replace(text))
 	a1.WriteFile("/tmp/prometheus.yml", scraped)
 	a1.Must("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "30", "-subj", "/CN=rhid",
 		"-addext", "subjectAltName=IP:10.7.0.11,IP:10.7.0.12,IP:10.7.0.21,IP:10.7.0.22", "-keyout", "/tmp/web.key", "-out", "/tmp/web.crt")
