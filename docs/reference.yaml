@@ -727,7 +727,7 @@ checks:
     backend: atm
     # frontend that must not be disabled, or none; by default the one named like the backend
     frontend: branches
-    # degraded while the frontend is at its maxconn or rate limit
+    # degraded while a connection or rate limit of HAProxy locks out new clients
     watch_maxconn: false
     # active servers that must be up; HAProxy decides by default
     min_servers: 1

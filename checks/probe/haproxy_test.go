@@ -154,10 +154,11 @@ func TestPassiveProblems(t *testing.T) {
 
 func TestHAProxyFrontendIsFull(t *testing.T) {
 	for frontend, want := range map[haproxyFrontend]string{
-		{sessions: 7, maxconn: 8, rate: 500}: "",
-		{sessions: 8, maxconn: 8}:            "8 connections, maxconn is 8",
-		{rate: 10, rateLimit: 20}:            "",
-		{rate: 19, rateLimit: 20}:            "19 sessions a second, rate-limit sessions is 20",
+		{sessions: 7, maxconn: 8, hasMaxconn: true, rate: 500}: "",
+		{hasMaxconn: true}:                          "0 connections, maxconn is 0",
+		{sessions: 8, maxconn: 8, hasMaxconn: true}: "8 connections, maxconn is 8",
+		{rate: 10, rateLimit: 20}:                   "",
+		{rate: 19, rateLimit: 20}:                   "19 sessions a second, rate-limit sessions is 20",
 	} {
 		if got := frontend.whyFull(); got != want {
 			t.Errorf("%+v: got %q, want %q", frontend, got, want)

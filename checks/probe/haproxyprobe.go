@@ -15,7 +15,7 @@ type haproxyOptions struct {
 
 	Frontend string `yaml:"frontend" doc:"frontend that must not be disabled, or none; by default the one named like the backend"`
 
-	WatchMaxconn bool `yaml:"watch_maxconn" since:"0.5" doc:"degraded while the frontend is at its maxconn or rate limit"`
+	WatchMaxconn bool `yaml:"watch_maxconn" since:"0.5" doc:"degraded while a connection or rate limit of HAProxy locks out new clients"`
 
 	MinServers  int           `yaml:"min_servers" min:"0" max:"4096" doc:"active servers that must be up; HAProxy decides by default"`
 	MinWeight   int           `yaml:"min_weight" min:"0" max:"100" doc:"percentage of the active servers' weight that must be up, 1 to 100"`
@@ -59,6 +59,7 @@ type haproxyProbe struct {
 	*haproxyOptions
 	past    []haproxyReading // the oldest first
 	failing bool             // the last probe failed
+	queue   haproxyQueue
 }
 
 type haproxyReading struct {
@@ -72,6 +73,14 @@ const (
 )
 
 func (o *haproxyOptions) Prober(t checks.Target) (checks.Prober, error) {
+	p, err := o.newProbe(t)
+	if err != nil {
+		return nil, err
+	}
+	return p, nil
+}
+
+func (o *haproxyOptions) newProbe(t checks.Target) (*haproxyProbe, error) {
 	r, err := o.reader(t)
 	if err != nil {
 		return nil, err
@@ -99,7 +108,7 @@ func (p *haproxyProbe) evaluate(ctx context.Context) checks.Result {
 		b, row, f = p.read(ctx) // during a reload, the stopping process may have answered
 	}
 	if f != nil {
-		return f.Result("")
+		return p.excuseWithoutFiles(f)
 	}
 	good, wrong := p.limits(b, row)
 	rates, tooHigh := p.rates(row.counters, time.Now())
@@ -117,10 +126,13 @@ func (p *haproxyProbe) evaluate(ctx context.Context) checks.Result {
 		return p.inconclusive(unchecked, len(b.servers))
 	}
 	res := checks.Result{OK: true, Detail: strings.Join(append([]string{good}, rates...), "; ")}
-	if why := b.frontend.whyFull(); p.WatchMaxconn && why != "" {
+	if !p.WatchMaxconn {
+		return res
+	}
+	if why := p.whyFull(ctx, b); why != "" {
 		res.Degraded = true
 		res.Full = true
-		res.Detail = fmt.Sprintf("frontend %s is full: %s; %s", p.frontend, why, res.Detail)
+		res.Detail = why + "; " + res.Detail
 	}
 	return res
 }

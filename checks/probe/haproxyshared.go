@@ -42,6 +42,9 @@ type haproxySource struct {
 	probes, lastProbes int // in this window of a second, and in the one before
 	nextFetch          time.Time
 	snapshot           haproxySnapshot
+
+	process        haproxyProcess
+	processAskedAt time.Time
 }
 
 type haproxyCache struct {
@@ -78,13 +81,18 @@ func (c *haproxyCache) snapshot(key string, after time.Time, fetch func() []byte
 	return snapshot, snapshot.at.After(after) && now.Before(snapshot.expires)
 }
 
-func (c *haproxyCache) countProbe(key string, now time.Time) *haproxySource {
+func (c *haproxyCache) source(key string, now time.Time) *haproxySource {
 	source := c.sources[key]
 	if source == nil {
 		maps.DeleteFunc(c.sources, func(_ string, s *haproxySource) bool { return now.Sub(s.windowStart) > haproxySourceIdle })
-		source = &haproxySource{}
+		source = &haproxySource{windowStart: now}
 		c.sources[key] = source
 	}
+	return source
+}
+
+func (c *haproxyCache) countProbe(key string, now time.Time) *haproxySource {
+	source := c.source(key, now)
 	if now.Sub(source.windowStart) >= time.Second {
 		source.windowStart = now
 		source.lastProbes = source.probes

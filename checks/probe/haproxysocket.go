@@ -53,7 +53,7 @@ func (r *haproxyReader) statCommand() string {
 	backend := cmp.Or(r.backendID, r.Backend)
 	command := "show stat " + backend + " -1 -1"
 	if frontend := cmp.Or(r.frontendID, r.frontend); frontend != "" && frontend != backend {
-		command += ";show stat " + frontend + " 1 -1"
+		command += ";show stat " + frontend + " 9 -1" // the frontend and its listeners
 	}
 	return command
 }

@@ -55,38 +55,52 @@ type haproxyFrontend struct {
 	belowBackend bool   // declared after the backend
 
 	sessions, maxconn uint64
+	hasMaxconn        bool   // The statistics have maxconn, which an operator may have set to 0.
 	rate, rateLimit   uint64 // new sessions a second
+	usesTLS           bool   // It has had a TLS client.
+
+	// fullListener describes a listener that accepts no more. Only "option socket-stats" shows the listeners.
+	fullListener string
 }
 
 func newHAProxyFrontend(rec []string, columns map[string]int) haproxyFrontend {
 	f := haproxyFrontend{id: haproxyID(rec, columns), status: haproxyColumn(rec, columns, "status")}
-	// A missing number is 0, which is never full.
-	f.sessions, _ = strconv.ParseUint(haproxyColumn(rec, columns, "scur"), 10, 64)
-	f.maxconn, _ = strconv.ParseUint(haproxyColumn(rec, columns, "slim"), 10, 64)
+	// A missing number is 0.
+	f.sessions, _ = strconv.ParseUint(haproxyColumn(rec, columns, "scur"), 10, 31)
+	f.maxconn, _ = strconv.ParseUint(haproxyColumn(rec, columns, "slim"), 10, 31)
+	f.hasMaxconn = haproxyColumn(rec, columns, "slim") != ""
+	f.usesTLS = strings.Trim(haproxyColumn(rec, columns, "ssl_sess"), "0") != ""
 	f.rate, _ = strconv.ParseUint(haproxyColumn(rec, columns, "rate"), 10, 64)
 	f.rateLimit, _ = strconv.ParseUint(haproxyColumn(rec, columns, "rate_lim"), 10, 64)
 	return f
 }
 
-// whyFull says which limit the frontend has reached, or returns "". HAProxy's measure of the rate wavers just below the limit.
-func (f haproxyFrontend) whyFull() string {
+// whyFull says which limit the frontend has reached, or returns "".
+func (f *haproxyFrontend) whyFull() string {
 	switch {
 	case f.full():
 		return fmt.Sprintf("%d connections, maxconn is %d", f.sessions, f.maxconn)
-	case f.rateLimit > 0 && f.rate >= f.rateLimit-f.rateLimit/10:
+	case haproxyUsage{f.rate, f.rateLimit}.isRateReached():
 		return fmt.Sprintf("%d sessions a second, rate-limit sessions is %d", f.rate, f.rateLimit)
 	default:
-		return ""
+		return f.fullListener
+	}
+}
+
+// addListener notes a listener that is at its own maxconn, or that HAProxy has paused for lack of a resource.
+func (f *haproxyFrontend) addListener(name, status string) {
+	if status == "FULL" || status == "WAITING" {
+		f.fullListener = fmt.Sprintf("listener %s is %s", checks.OneLine([]byte(name), checks.QuoteLimit), status)
 	}
 }
 
 // full reports whether the frontend is at its maxconn. It compares the numbers, because HAProxy 2.6 reports a full
 // frontend as OPEN.
-func (f haproxyFrontend) full() bool { return f.maxconn > 0 && f.sessions >= f.maxconn }
+func (f *haproxyFrontend) full() bool { return f.hasMaxconn && f.sessions >= f.maxconn }
 
 // closed reports whether the frontend is disabled. A FULL frontend is not closed: its clients wait, and are not
 // refused.
-func (f haproxyFrontend) closed() bool { return f.status == "PAUSED" || f.status == "STOP" }
+func (f *haproxyFrontend) closed() bool { return f.status == "PAUSED" || f.status == "STOP" }
 
 // readHAProxyStats reads HAProxy's statistics in CSV and returns one backend and one frontend. It finds
 // columns by name, because their order is not guaranteed.
@@ -135,7 +149,11 @@ func readHAProxyRows(r *csv.Reader, columns map[string]int, backend, frontend st
 			b.frontend = newHAProxyFrontend(rec, columns)
 			b.frontend.belowBackend = b.exists() && !secondReply
 		}
-		if rec[0] != backend {
+		isListener := haproxyColumn(rec, columns, "type") == "3"
+		if isListener && rec[0] == frontend {
+			b.frontend.addListener(haproxyColumn(rec, columns, "svname"), haproxyColumn(rec, columns, "status"))
+		}
+		if isListener || rec[0] != backend {
 			continue
 		}
 		row, err := newHAProxyRow(rec, columns)

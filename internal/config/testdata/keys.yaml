@@ -1170,7 +1170,7 @@
     frontend: >-
       The check fails while this frontend is disabled. The default is the frontend with the backend's name, and `none` turns the test
       off.
-    watch_maxconn: The check is degraded while the frontend is at its `maxconn` or its rate limit, so that you learn of a full proxy.
+    watch_maxconn: The check is degraded while a connection or rate limit of HAProxy locks out new clients, so that you learn of a full proxy.
     min_servers: >-
       At least this many servers must be up, not counting backups. By default HAProxy's own verdict decides, which is "up" even for a
       backend without servers.

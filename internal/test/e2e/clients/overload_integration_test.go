@@ -45,7 +45,6 @@ func TestOverloadKeepsRoute(t *testing.T) {
 	runLabs(t, map[string]overload{
 		"container":                       haproxyOverload(initCheck, maxconn, inContainer, crowdAt(firstPort)),
 		"container with the socket check": haproxyOverload(socketCheck, maxconn, inContainer, crowdAt(firstPort)),
-		// The check sees no full frontend, so the client watch must find the queue.
 		"container at the global maxconn": haproxyOverload(socketCheck, "", inContainer, crowdAtOtherFrontend),
 		"redirect":                        haproxyOverload(initCheck, maxconn, behindRedirect, crowdAt(firstPort)),
 		"nginx http":                      nginxOverload(limitedCheck(443, 41), 1, 41, onHost),
