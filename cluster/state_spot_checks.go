@@ -9,8 +9,8 @@ package cluster
 type SpotCheck struct {
 	ClientEvidence
 
-	// Symptom says how the clients fail, if the verdict is ClientsFailing. With any other verdict or none, it is
-	// SymptomNoListener if the port's probes are lost and no socket listens there.
+	// Symptom says how the clients fail, if the verdict is ClientsFailing. With ClientsOverloaded it may be SymptomFull.
+	// With any other verdict or none, it is SymptomNoListener if the port's probes are lost and no socket listens there.
 	Symptom ClientSymptom `json:"symptom,omitempty"`
 	// OneWay means that the port is a UDP port from which no health check expects an answer.
 	OneWay bool `json:"one_way,omitempty"`
@@ -26,6 +26,7 @@ const (
 	SymptomNoReturn    ClientSymptom = "no-return"     // the host answers, and the clients do not get the answers
 	SymptomUnanswered  ClientSymptom = "unanswered"    // UDP datagrams reach no socket, or get no answer
 	SymptomWrongSource ClientSymptom = "wrong-source"  // a UDP server answers from another address than the VIP
+	SymptomFull        ClientSymptom = "full"          // a health check finds that the server works, and has no room
 )
 
 // IsFailure reports that clients fail at the sender, or do not get there.

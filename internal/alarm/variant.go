@@ -14,7 +14,7 @@ const (
 	CauseOldPeer      Cause = "old-peer"      // a peer's release cannot forward
 )
 
-// The causes of an outage. The first five have the values of cluster.ClientSymptom.
+// The causes of an outage. The first five, and CauseFull, have the values of cluster.ClientSymptom.
 const (
 	CauseHostFirewall   Cause = "host-firewall"   // packets arrive and something listens, but the host drops or rejects them
 	CauseNoListener     Cause = "no-listener"     // no socket listens on the port

@@ -5,7 +5,9 @@ import (
 	"time"
 
 	"rhid/checks"
+	"rhid/cluster"
 	"rhid/internal/clientwatch"
+	"rhid/internal/pathprobe"
 	"rhid/services"
 )
 
@@ -34,4 +36,26 @@ func TestCheckThatSaysFullCountsLikeAFullQueue(t *testing.T) {
 			r.wantCode("atm", tt.want)
 		})
 	}
+}
+
+func TestHandshakesAtAFullServerServeNobody(t *testing.T) {
+	r := watchingRig(t, "ports: [443]")
+	received := ProbesChanged{{VIP: atmVIP}: {Nodes: []string{"self"}, Service: pathprobe.ServiceResult{Received: true}}}
+	r.send(r.peerProbes(cluster.Path{Service: cluster.ServiceVerified}), received)
+	full := r.checksAre("web", checks.Up)
+	full[0].Degraded = true
+	full[0].Full = true
+	r.send(full)
+	for range 5 {
+		r.wait(time.Second)
+		handshakes := map[clientwatch.Port]clientwatch.PortReport{{Number: 443}: {Completed: 3}}
+		r.send(r.WithFullServers(clientwatch.Reports{atmVIP: {Ports: handshakes}}))
+	}
+	state := r.published("atm")
+	r.equal("announcing", state.Announcing, true)
+	r.equal("the verdict", state.SpotChecks[0].Verdict, cluster.ClientsOverloaded)
+	r.equal("the symptom", state.SpotChecks[0].Symptom, cluster.SymptomFull)
+
+	r.send(r.checksAre("web", checks.Up))
+	r.equal("the spot checks with room", len(r.published("atm").SpotChecks), 0)
 }

@@ -88,9 +88,11 @@ func hasLostProbes(reports []probeReport, port clientwatch.Port) bool {
 }
 
 // appendGaps appends the ports of a VIP at which no peer's service probe connects to this node. The first report is this node's.
+// While a health check finds the server full, no probe counts: the kernel completes its handshake, and nobody accepts it.
 func (s *service) appendGaps(gaps []spotcheck.Gap, vip netip.Prefix, reports []probeReport) []spotcheck.Gap {
 	ports := s.listedPorts()
-	if len(ports) == 0 && hasLostProbes(reports, clientwatch.Port{}) {
+	isFull := s.health.IsFull()
+	if len(ports) == 0 && (isFull || hasLostProbes(reports, clientwatch.Port{})) {
 		ports = []clientwatch.Port{{}}
 	}
 	isProbed := func(port clientwatch.Port) bool {
@@ -101,7 +103,7 @@ func (s *service) appendGaps(gaps []spotcheck.Gap, vip netip.Prefix, reports []p
 		return port.Number != 0 && !port.UDP && !s.evidence.Unprobed() && slices.ContainsFunc(reports[1:], connects)
 	}
 	for _, port := range ports {
-		if isProbed(port) {
+		if isProbed(port) && !isFull {
 			continue
 		}
 		target := spotcheck.Target{VIP: vip, Port: port}
@@ -111,6 +113,8 @@ func (s *service) appendGaps(gaps []spotcheck.Gap, vip netip.Prefix, reports []p
 			ProbesLost: hasLostProbes(reports, port),
 			OthersPass: slices.ContainsFunc(ports, isProbed),
 			Watched:    s.watchedVerdict(target),
+			Full:       isFull && !port.UDP,
+			MayHang:    s.health.MayHang(),
 		})
 	}
 	return gaps

@@ -46,12 +46,12 @@ func clientAlarms(r *Service, w *delivery.Witness, all []delivery.Witness) (alar
 		a.Ports = tcpPorts(cluster.FailingPorts(w.State.Clients))
 		alarms = append(alarms, a)
 	}
-	if seen, _ := describeClients(w, cluster.ClientsOverloaded); seen != nil {
+	if seen, cause := describeClients(w, cluster.ClientsOverloaded); seen != nil {
 		a := alarmAt(r, w.Name, control.AlarmProxyFull, r.ClientsSince, "at "+w.Name+", "+strings.Join(seen, "; and "))
 		isServed := func(e cluster.ClientEvidence) bool {
 			return e.Verdict == cluster.ClientsOverloaded && e.Working+e.Completed > 0
 		}
-		if slices.ContainsFunc(w.State.Clients, isServed) {
+		if cause == alarm.CauseFull || slices.ContainsFunc(w.State.Clients, isServed) {
 			a.Cause = alarm.CauseFull
 		}
 		alarms = append(alarms, a)
@@ -82,6 +82,9 @@ func describeClients(w *delivery.Witness, verdict cluster.ClientVerdict) (seen [
 // describeFailure gives the counts of a port whose clients fail. The verdict outlasts the period of the counts, so these
 // may have no failure in them.
 func describeFailure(e *cluster.ClientEvidence) string {
+	if e.Verdict == cluster.ClientsOverloaded && e.Attempts+e.Working+e.Stalled == 0 {
+		return fmt.Sprintf("%s, %s: the proxy has no room for new connections", e.VIP, (&control.Evidence{Port: int(e.Port)}).PortName())
+	}
 	if e.Attempts == e.Completed && e.Stalled == 0 {
 		return fmt.Sprintf("%s, the last client that tried has failed (%s)", e.VIP, e)
 	}
@@ -122,8 +125,7 @@ func tcpPorts(ports []cluster.ServicePort) (numbers []int) {
 }
 
 // addFullServers adds proxy-full for each service that this node announces while a health check finds its server full.
-// A server that accepts connections and then closes them passes the service probes, so no client evidence would raise it.
-// If the client evidence has raised it, the check adds whether the server may hang.
+// If the client evidence has raised it, the check adds the limit that is reached, and whether the server may hang.
 func (s *Snapshot) addFullServers(alarms []control.Alarm) []control.Alarm {
 	self := s.Model.Self.Name
 	for i := range s.Services {
@@ -138,7 +140,7 @@ func (s *Snapshot) addFullServers(alarms []control.Alarm) []control.Alarm {
 		if at < 0 {
 			at = len(alarms)
 			alarms = append(alarms, isFull)
-		} else if alarms[at].Cause == "" {
+		} else {
 			alarms[at].Detail += "; " + finding
 		}
 		if !s.Checks[id].MayHang {

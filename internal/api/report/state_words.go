@@ -158,6 +158,8 @@ func describeCause(cause alarm.Cause, separator string) string {
 		return separator + "their datagrams reach no socket, or get no answer"
 	case alarm.CauseWrongSource:
 		return separator + "the server answers from another address than the VIP"
+	case alarm.CauseFull:
+		return separator + "the proxy is full"
 	default:
 		return ""
 	}

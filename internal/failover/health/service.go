@@ -135,6 +135,12 @@ func (s *Service) IsFull() bool {
 	return slices.ContainsFunc(s.view.Model.Members, func(id string) bool { return s.checks.byID[id].Full })
 }
 
+// MayHang reports that no health check which finds the server full can rule out that it hangs instead.
+func (s *Service) MayHang() bool {
+	worksWhileFull := func(id string) bool { return s.checks.byID[id].Full && !s.checks.byID[id].MayHang }
+	return s.IsFull() && !slices.ContainsFunc(s.view.Model.Members, worksWhileFull)
+}
+
 // Demotion says which failed link makes other nodes preferable. Its Code is empty if none does.
 func (s *Service) Demotion() services.Reason {
 	_, why := s.checks.failedLink(s.view.Model.Conf, model.EffectStandby)

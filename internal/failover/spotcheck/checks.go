@@ -1,10 +1,10 @@
 // Package spotcheck judges the clients of the ports that no service probe speaks for: a port whose probes have never passed
-// or are lost, a UDP port, and every port of the last running node. Its verdicts are gossiped, and they give the service its
-// state and its alarms. No failover rule reads them, so no client and no SYN flood can move a service by them.
+// or are lost, a UDP port, and every port of a full server or of the last running node. Its verdicts are gossiped, and they
+// give the service its state and its alarms. No failover rule reads them, so no client and no SYN flood can move a service by them.
 //
 // # Terms
 //
-//   - A gap is a port of a VIP that this node announces, and at which no other node's service probe connects.
+//   - A gap is a port of a VIP that this node announces, and at which no other node's service probe connects, or whose server is full.
 //   - An attempt is a client's TCP handshake or UDP request.
 //   - A stranger is a sender whose attempts fail while the service works, such as a scanner outside an allow list.
 //
@@ -54,6 +54,10 @@ type Gap struct {
 	OthersPass bool
 	// Watched is the failover rules' own verdict on the port's clients. They have one only while probes are lost.
 	Watched cluster.ClientVerdict
+	// Full means that a health check finds the server of this TCP port full, so that a handshake shows nothing.
+	Full bool
+	// MayHang means that this check cannot tell a full server from a hung one.
+	MayHang bool
 }
 
 // Checks holds the spot checks of one service. The zero value has none.

@@ -182,6 +182,8 @@ func (p *port) renew(clock *timing.Clock, l *loss) {
 	switch {
 	case verdict == cluster.ClientsFailing:
 		check.Symptom = p.symptom
+	case p.gap.Full && !p.gap.MayHang:
+		check.Symptom = cluster.SymptomFull
 	case p.lacksListener && p.gap.ProbesLost:
 		check.Symptom = cluster.SymptomNoListener
 	}
@@ -209,7 +211,7 @@ func (p *port) judge(clock *timing.Clock, l *loss) cluster.ClientVerdict {
 	switch {
 	case p.gap.Watched == cluster.ClientsFailing, p.gap.Watched == cluster.ClientsOverloaded:
 		return p.gap.Watched
-	case failing && p.wasFull():
+	case p.gap.Full, failing && p.wasFull():
 		return cluster.ClientsOverloaded
 	case failing:
 		return cluster.ClientsFailing
