@@ -86,16 +86,19 @@ listen pos
 
 func TestInitRefusesWrongPortsAndServers(t *testing.T) {
 	for flags, want := range map[string]string{
-		"--port 80/sctp":                         "write /tcp or /udp",
-		"--port 80,80/tcp":                       "is given twice",
-		"--port 80 --haproxy yes":                "is not the IP address of a server",
-		"--port 80 --haproxy 10.9.1.1:0":         "is not the IP address of a server",
-		"--port 80 --haproxy 10.255.0.10:81":     "is a VIP",
-		"--port 80 --haproxy db=10.9.1.1":        `there is no service "db"`,
-		"--port 53 --haproxy 10.9.1.1":           "does not forward the UDP of service web",
-		"--port 514/udp --keep-connections":      "no service has a TCP port",
-		"--port 80 --keep-connections=sometimes": "is neither yes nor no",
-		"--haproxy 10.9.1.1 --keep-connections":  "--port: is required",
+		"--port 80/sctp":                                 "write /tcp or /udp",
+		"--port 80,80/tcp":                               "is given twice",
+		"--port 80 --haproxy yes":                        "is not the IP address of a server",
+		"--port 80 --haproxy 10.9.1.1:0":                 "is not the IP address of a server",
+		"--port 80 --haproxy 10.255.0.10:81":             "is a VIP",
+		"--port 80 --haproxy db=10.9.1.1":                `there is no service "db"`,
+		"--port 81,82 --haproxy 10.9.1.1:81,10.9.1.1:82": "write its servers without a port, as in web=10.9.1.1,",
+		"--port 81,82 --haproxy 10.9.1.1:91,10.9.1.1:92": "so that each port reaches its own",
+		"--port 81,82 --haproxy 10.9.1.1:81":             "so that each port reaches its own",
+		"--port 53 --haproxy 10.9.1.1":                   "does not forward the UDP of service web",
+		"--port 514/udp --keep-connections":              "no service has a TCP port",
+		"--port 80 --keep-connections=sometimes":         "is neither yes nor no",
+		"--haproxy 10.9.1.1 --keep-connections":          "--port: is required",
 	} {
 		dir := t.TempDir()
 		status, out := runInit(dir, flagsWithoutServices+"--vip 10.255.0.10 "+flags)

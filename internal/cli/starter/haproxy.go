@@ -63,7 +63,22 @@ func (s *Setup) parseServers(words []string) error {
 			s.services[i].Servers = servers
 		}
 	}
+	for i := range s.services {
+		if service := &s.services[i]; service.mixesPorts() {
+			return fmt.Errorf("would send the clients of one port of service %s to the servers of another; "+
+				"write its servers without a port, as in %s=%s, so that each port reaches its own", service.Name, service.Name,
+				service.Servers[0].Addr())
+		}
+	}
 	return nil
+}
+
+// mixesPorts reports that the servers' ports are meant for different ports of the clients. HAProxy would balance each
+// client over all of them. Several ports may still share one port of the servers, if that is none of their own.
+func (s Service) mixesPorts() bool {
+	hasOwnPort := func(server netip.AddrPort) bool { return slices.Contains(s.Ports, server.Port()) }
+	differsFromFirst := func(server netip.AddrPort) bool { return server.Port() != s.Servers[0].Port() }
+	return len(s.Ports) > 1 && (slices.ContainsFunc(s.Servers, hasOwnPort) || slices.ContainsFunc(s.Servers, differsFromFirst))
 }
 
 // parseServer returns port 0 for a server that is written without a port.
