@@ -199,6 +199,7 @@ type Effect struct {
 	Recovery *Recovery `json:"recovery,omitempty"` // of a service that moves; filled in by callers that have the configuration
 
 	Blocked []string `json:"blocked,omitempty"` // a sentence for each node of After that standby probes have found blocked
+	NoRoom  []string `json:"no_room,omitempty"` // a sentence for each limit of HAProxy that the moves would reach
 }
 
 // Outlook is the predicted impact of failures on all services.

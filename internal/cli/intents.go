@@ -69,6 +69,9 @@ func (a *overrideFlags) send(cmd *cobra.Command, i control.Intent) error {
 	if err := warnOfBlockedStandbys(cmd, &before, i, a.asks); err != nil {
 		return err
 	}
+	if err := warnOfFullSuccessors(cmd, i, a.asks); err != nil {
+		return err
+	}
 	if err := c.Intend(cmd.Context(), i); err != nil {
 		return err
 	}
@@ -195,7 +198,7 @@ service has keep_connections. Then they stay on the drained node: --wait says ho
 many remain, and --wait-connections waits until they have closed.`,
 		Args: cobra.ExactArgs(1),
 	}
-	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "on a terminal, do not ask before a service is withdrawn, or goes to a blocked standby")
+	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "on a terminal, do not ask before a service is withdrawn, or goes to a blocked or full node")
 	var a overrideFlags
 	cmd.Flags().DurationVar(&a.waitConnections, "wait-connections", 0, "after the routes have moved, wait this long for connections to close")
 	return a.command(cmd, true, subjects, func(args []string) (control.Intent, error) {

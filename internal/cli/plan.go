@@ -138,7 +138,7 @@ func showPlans(cmd *cobra.Command, cases [][]string, foresee forecast) error {
 		}
 		all = append(all, o)
 		losesName := slices.ContainsFunc(o.Names, func(e services.NameEffect) bool { return e.Lost })
-		losesService := slices.ContainsFunc(o.Services, func(e services.Effect) bool { return e.Lost || e.Blocked != nil })
+		losesService := slices.ContainsFunc(o.Services, func(e services.Effect) bool { return e.Lost || e.Blocked != nil || e.NoRoom != nil })
 		if len(o.Full) > 0 || losesName || losesService {
 			harmful = append(harmful, strings.Join(c, " and "))
 		}
@@ -196,6 +196,8 @@ func describeEffect(e *services.Effect) string {
 		return "LOST: no node is left to announce it"
 	case e.Blocked != nil:
 		return "BLOCKED: " + strings.Join(e.Blocked, "; ")
+	case e.NoRoom != nil:
+		return "NO ROOM: " + strings.Join(e.NoRoom, "; ")
 	case e.Moves && slices.Equal(e.Before, e.After):
 		return "moves for its node's drain, and returns if its fail-back policy allows"
 	case e.Moves && e.OneSite:

@@ -88,7 +88,11 @@ func (q *queries) Diagnose(ctx context.Context) (control.Diagnosis, error) {
 		q.examinePeers(ctx, s.View, &result)
 	}
 	cfg := s.Model.Config
-	result.Findings = slices.Concat(q.system.examine(s.Model), result.Findings, doctor.Cluster(&status, cfg, differences),
+	shortages, err := q.examineRooms(ctx, cfg)
+	if err != nil {
+		return control.Diagnosis{}, err
+	}
+	result.Findings = slices.Concat(q.system.examine(s.Model), result.Findings, shortages, doctor.Cluster(&status, cfg, differences),
 		doctor.Configuration(cfg, self, q.file))
 	if s.Shadow != nil {
 		result.Findings = append(result.Findings, shadowFinding(self))

@@ -93,6 +93,7 @@ func (q *queries) Foresee(ctx context.Context, failures []string) (services.Outl
 		return services.Outlook{}, err
 	}
 	status.AddBlockedStandbys(&out)
+	q.addShortages(ctx, cfg, &out)
 	cfg.AddRecovery(&out, doctor.WithoutPathProbes(&status))
 	out.Names, err = steering.Forecast(cfg, before, after, reports)
 	return out, err

@@ -116,7 +116,7 @@ func (d *Daemon) createParts(self string) {
 		systemd: d.systemd, lastGood: openLastGood(&d.opts, d.state), loaded: now, failedAt: now,
 	}
 	d.answerers = map[string]answerer{
-		askChecks: d.answerChecks, askDoctor: d.answerDoctor, askDrill: d.answerDrill, askServable: d.answerServable,
+		askChecks: d.answerChecks, askDoctor: d.answerDoctor, askRoom: d.answerRoom, askDrill: d.answerDrill, askServable: d.answerServable,
 		peers.SubjectLocal: d.answerLocal, recording.SubjectAlarms: d.alarms.Answer, replication.SubjectJournal: d.journals.AnswerJournal,
 		replication.SubjectCopy: d.journals.ReceivePush, replication.SubjectArchive: d.journals.AnswerArchive,
 		askLatency: func(_ context.Context, _, request string) ([]byte, error) { return d.latency.Load().Answer(request) },
