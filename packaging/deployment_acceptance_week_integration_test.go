@@ -9,7 +9,7 @@ import (
 
 // runAcceptance follows the acceptance page, with shorter drills. Every service must have run on each of its standbys.
 func (d *deployment) runAcceptance() {
-	d.expected.mayVisit = func(bankService, string) bool { return true }
+	d.expected.mayVisit = func(bankService, string, experience) bool { return true }
 	d.expected.outageLimits[pos.name] = silentHostWait // The page shuts its node's port.
 	first := d.hosts[operatorHost]
 	page := strings.ReplaceAll(text(d.t, "..", "docs/how-to/acceptance.md"), "--for 15s", "--for 5s")

@@ -37,7 +37,7 @@ type expectations struct {
 	// networkWait is how long the network itself may make the clients of any service wait, each time.
 	networkWait time.Duration
 	// mayVisit says where rhid may take a service without a prediction. The terminals of a service that goes there may be lost.
-	mayVisit func(s bankService, node string) bool
+	mayVisit func(s bankService, node string, met experience) bool
 }
 
 // step runs an action as a subtest, and judges it. A failure ends the whole test only if the services are not at home afterwards.
@@ -133,7 +133,7 @@ func (d *deployment) judgeMoves(s *watchedService, met experience) {
 	}
 	predicted := slices.Compact(slices.Sorted(slices.Values(append(d.expected.successors[s.name], s.main))))
 	visited := slices.DeleteFunc(slices.Clone(met.nodes), func(node string) bool {
-		return d.expected.mayVisit != nil && !slices.Contains(predicted, node) && d.expected.mayVisit(s.bankService, node)
+		return d.expected.mayVisit != nil && !slices.Contains(predicted, node) && d.expected.mayVisit(s.bankService, node, met)
 	})
 	if met.served > 0 && !slices.Equal(visited, predicted) {
 		d.t.Errorf("%s: rhid predicted that it runs on %v, but the clients met %v", s.name, predicted, met.nodes)

@@ -19,17 +19,16 @@ const (
 	gateway = "tor-bj"
 	// vrrpWait is three advertisements and the backup's skew, and the client's next SYN.
 	vrrpWait = 3700*time.Millisecond + time.Second
-	// ospfRepairWait is what OSPF needs after an LSA was lost: a retransmission, and an SPF run at the default timers.
-	ospfRepairWait = 2500 * time.Millisecond
-	// stalledRouterWait is twice loss_time. A router's fault that lasts longer lets the other site serve.
-	stalledRouterWait = 4 * time.Second
+	// stalledRouterWait is the manual's wait of about 5 s, after which the other site serves.
+	stalledRouterWait = 5500 * time.Millisecond
 	// mutedSiteWait is the longest wait when a site's gateway has no routes.
 	mutedSiteWait = 10 * time.Second
 )
 
-// isInOtherSite reports whether a node is outside the LAN of the service's main node.
-func isInOtherSite(s bankService, node string) bool {
-	return strings.Contains(node, "-bj-") != strings.Contains(s.main, "-bj-")
+// isRescueByOtherSite reports that a node is outside the LAN of the service's main node, and that the clients were failing.
+func isRescueByOtherSite(s bankService, node string, met experience) bool {
+	isInOtherSite := strings.Contains(node, "-bj-") != strings.Contains(s.main, "-bj-")
+	return isInOtherSite && longestOf(met.outages).length() > time.Second
 }
 
 // restartRouters stops and starts each router. In Beijing, each stop is that of OSPF's designated router,
@@ -52,16 +51,18 @@ func (d *deployment) restartRouters() {
 func (d *deployment) restartRouter(router string, lanDelay time.Duration) {
 	const configuration = "vtysh -c 'show running-config' | sort"
 	before := d.must(router, configuration)
-	if d.network.Protocol == banklab.OSPF {
-		d.expected.networkWait = lanDelay + ospfRepairWait
-	}
-	if d.expected.networkWait > stalledRouterWait {
-		d.expected.mayVisit = isInOtherSite
+	isOSPF := d.network.Protocol == banklab.OSPF
+	if isOSPF { // At its default timers, the WAN can lose a VIP's route for up to 10 s, however short the gap on the LAN is.
+		d.expected.networkWait = stalledRouterWait
+		d.expected.mayVisit = isRescueByOtherSite
 	}
 	d.network.StopRouter(router, lanDelay)
 	d.logf("%s has stopped", router)
 	time.Sleep(mutedSiteWait) // Whatever rhid makes of the stop, it does so by then.
 	d.network.StartRouter(router)
+	if isOSPF {
+		d.network.AwaitSettledOSPF(router)
+	}
 	d.awaitServicesAtHome()
 	if diff := cmp.Diff(before, d.must(router, configuration)); diff != "" {
 		d.t.Errorf("%s came back with another configuration (-before +after):\n%s", router, diff)
@@ -84,7 +85,7 @@ func (d *deployment) powerGatewayOff() {
 // No command brings the services back.
 func (d *deployment) stopGatewaysRouting() {
 	d.expected.networkWait = mutedSiteWait
-	d.expected.mayVisit = isInOtherSite
+	d.expected.mayVisit = isRescueByOtherSite
 	d.network.StopRouting(gateway)
 	d.logf("the gateway has no routes")
 	time.Sleep(time.Minute)
@@ -109,7 +110,7 @@ func (d *deployment) announceFromAppliance() {
 	if d.network.Protocol == banklab.BGP {
 		// The active node's route vanishes from what the routers advertise.
 		// A standby tries its own, which wins if the appliance is only a fallback.
-		d.expected.mayVisit = func(s bankService, _ string) bool { return s == atm }
+		d.expected.mayVisit = func(s bankService, _ string, _ experience) bool { return s == atm }
 	}
 	d.allowLossesAt(atm.main)
 	began := time.Now()

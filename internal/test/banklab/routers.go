@@ -51,6 +51,23 @@ func (n *Network) StartRouter(router string) {
 	n.Node(router).Must("keepalived", "--vrrp")
 }
 
+// AwaitSettledOSPF waits until a router's view of the network has stopped changing, as the network team does before it takes
+// the next router out of service. BFD is up long before that, because OSPF repeats a dropped LSA only after up to 10 s.
+func (n *Network) AwaitSettledOSPF(router string) {
+	n.tb.Helper()
+	const quietTime = 11 * time.Second
+	var view string
+	var changedAt time.Time
+	n.WaitFor("OSPF to settle at "+router, convergenceLimit, func() bool {
+		time.Sleep(time.Second)
+		if now := n.Node(router).Must("sh", "-c", "vtysh -c 'show ip ospf' | grep 'router LSA\\|summary LSA'"); now != view {
+			view = now // It has the sums of the LSAs' checksums.
+			changedAt = time.Now()
+		}
+		return time.Since(changedAt) > quietTime
+	})
+}
+
 // StopRouting stops a router's FRR. The router loses its routes, but keeps its links and its place in VRRP.
 func (n *Network) StopRouting(router string) {
 	n.tb.Helper()
