@@ -3,6 +3,8 @@
 package packaging
 
 import (
+	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -24,6 +26,8 @@ const (
 const (
 	// pageWait is longer than any critical alert needs to reach the pager. A fault lasts that long, so that a needless page would come.
 	pageWait = 25 * time.Second
+	// deadServerWait is HAProxy's own time: three checks that time out after 2 s, each 2 s after the last. A client may take a second more.
+	deadServerWait = 13 * time.Second
 	// standbyFaultWait is the time in which docs/how-to/standbys.md promises to report a blocked standby.
 	standbyFaultWait = 40 * time.Second
 )
@@ -85,15 +89,46 @@ func (d *deployment) killProxy() {
 	d.failBack()
 }
 
-// closePort deletes the firewall's rule for atm.
-func (d *deployment) closePort(node string) {
-	d.must(node, "sed -i '/dport 8001 /d' /etc/nftables.conf && systemctl reload nftables")
+// closePort deletes the firewall's rule for a service.
+func (d *deployment) closePort(node string, s bankService) {
+	d.must(node, fmt.Sprintf("sed -i '/dport 800%d /d' /etc/nftables.conf && systemctl reload nftables", s.number))
+}
+
+// loseServer silences one of the two servers of atm. HAProxy must close its terminals, so that they can connect to the other.
+// No node can see that fault, so it moves nothing, and is in no report.
+func (d *deployment) loseServer() {
+	d.installCurrentHAProxyFile()
+	d.allowLossesAt(atm.main)
+	d.expected.outageLimits[atm.name] = deadServerWait
+	d.expected.isBehindProxy = true
+	options := lab.TerminalOptions{Held: 8, RequestEvery: 500 * time.Millisecond, Timeout: 2 * deadServerWait}
+	terminals := d.lab.Node(d.branches[0]).StartTerminals(atm.address(), options)
+	d.must(atm.main, "nft 'add table ip dead; add chain ip dead out { type filter hook output priority 0; }; "+
+		"add rule ip dead out ip daddr 10.9.2.1 drop'")
+	time.Sleep(deadServerWait)
+	result := terminals.Result()
+	d.logf("the terminals: %v", result)
+	if len(result.Lost) == 0 || len(result.Lost) == options.Held {
+		d.t.Errorf("want the terminals of one server closed within %v, got %v", deadServerWait, result)
+	}
+	d.lab.Node(d.branches[0]).CountNewConnections(atm.address(), options.Held) // They reconnect.
+	time.Sleep(pageWait - deadServerWait)
+	if later := terminals.Stop(); len(later.Lost) > len(result.Lost) {
+		d.t.Errorf("more terminals were lost after %v: %v", deadServerWait, later)
+	}
+	d.must(atm.main, "nft delete table ip dead")
+}
+
+// installCurrentHAProxyFile repeats the page's rhid init, because the cluster may have begun with the last release's file.
+func (d *deployment) installCurrentHAProxyFile() {
+	command := regexp.MustCompile(`# (rhid init (?:.*\\\n)*.*)`).FindStringSubmatch(d.setupSteps())[1]
+	d.must(operatorHost, "mkdir again && "+command+" --dir again && cp again/haproxy.cfg . && rm -r again && ./push-files")
 }
 
 // blockStandby closes a port at the first standby. That must be reported without a page, and a drain must pass the standby over.
 func (d *deployment) blockStandby() {
 	const standby = "lb-bj-2"
-	d.closePort(standby)
+	d.closePort(standby, atm)
 	d.awaitBlockedStandby()
 	reported := time.Now()
 	d.enter(operatorHost, "rhid drain node:"+atm.main+" --wait 1m", anyOutput)
@@ -115,17 +150,35 @@ func (d *deployment) awaitBlockedStandby() {
 	d.logf("an alarm reports the blocked standby")
 }
 
-// closePortEverywhere is a fault that no move cures, so it must page. The terminals go on working.
-func (d *deployment) closePortEverywhere() {
-	for _, node := range slices.Backward(d.nodes()) { // the active node last
-		d.closePort(node)
+// closePortsEverywhere is a fault that no move cures, so it must page. The terminals go on working.
+// A second outage, while the first one lasts, must page as fast.
+func (d *deployment) closePortsEverywhere() {
+	const timeBetween = 30 * time.Second
+	atmClosed := d.closePortEverywhere(atm)
+	d.logf("the first outage has paged: %q", d.pager.acknowledge())
+	time.Sleep(timeBetween)
+	if pages := d.pager.acknowledge(); len(pages) > 0 {
+		d.t.Errorf("the first outage has paged again: %q", pages)
 	}
-	closed := time.Now()
-	d.awaitPage(pageWait)
+	counterClosed := d.closePortEverywhere(counter)
 	d.logf("before the repair:\n%s", d.hosts[operatorHost].ask("rhid status"))
 	d.must(operatorHost, "./push-files")
 	d.failBack()
-	d.expected.outageLimits[atm.name] = time.Since(closed) // "until you act"
+	d.expected.outageLimits[atm.name] = time.Since(atmClosed) // "until you act"
+	d.expected.outageLimits[counter.name] = time.Since(counterClosed)
+}
+
+// closePortEverywhere closes a service's port, at its active node last, and waits for the page.
+func (d *deployment) closePortEverywhere(s bankService) (closed time.Time) {
+	for _, node := range d.nodes() {
+		if node != s.main {
+			d.closePort(node, s)
+		}
+	}
+	closed = time.Now()
+	d.closePort(s.main, s)
+	d.awaitPage(pageWait)
+	return closed
 }
 
 // loseHost lets a host lose its power, and restores it from a backup as the jobs page says.
@@ -156,7 +209,7 @@ func (d *deployment) loseHost() {
 // on a node that comes after the dead one in the list. Each job must work, or name the dead host.
 func (d *deployment) workWithout(dead string) {
 	const nightShift, broken = "lb-sh-1", "lb-sh-2"
-	d.closePort(broken)
+	d.closePort(broken, atm)
 	for line, want := range map[string]string{
 		"./push-files":           "not updated: " + dead + ";",
 		"rhid keys rotate":       dead,

@@ -29,10 +29,11 @@ const (
 
 // expectations say what a step may do. The zero value is a planned step in which nothing moves.
 type expectations struct {
-	outageLimits map[string]time.Duration // by service; the others must lose no new connection
-	successors   map[string][]string      // the nodes at which rhid has predicted that a service will run, besides its main node
-	unnamedMoves []string                 // the services for which a dry run has predicted a move, but not its destination
-	needsPerson  bool
+	outageLimits  map[string]time.Duration // by service; the others must lose no new connection
+	successors    map[string][]string      // the nodes at which rhid has predicted that a service will run, besides its main node
+	unnamedMoves  []string                 // the services for which a dry run has predicted a move, but not its destination
+	needsPerson   bool
+	isBehindProxy bool // The fault is one that no node can see, so the availability report lacks it.
 
 	// networkWait is how long the network itself may make the clients of any service wait, each time.
 	networkWait time.Duration
@@ -82,7 +83,9 @@ func (d *deployment) judge() {
 		d.judgeTerminals(s, met)
 		d.judgeMoves(s, met)
 		for node, report := range reports {
-			d.judgeReport(s, met, node, reportedOutages(report, s.name, window))
+			if !d.expected.isBehindProxy {
+				d.judgeReport(s, met, node, reportedOutages(report, s.name, window))
+			}
 		}
 	}
 	if pages := d.pager.acknowledge(); (len(pages) > 0) != d.expected.needsPerson {

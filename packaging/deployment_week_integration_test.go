@@ -61,6 +61,7 @@ func (d *deployment) runWeek() {
 	d.step("renew the routers' password", d.renewPassword)
 
 	d.step("a proxy dies", d.killProxy)
+	d.step("a server dies", d.loseServer)
 	d.step("a standby's firewall loses a port", d.blockStandby)
 	d.step("a host dies", d.loseHost)
 
@@ -74,7 +75,7 @@ func (d *deployment) runWeek() {
 	d.step("the gateway loses its routes", d.stopGatewaysRouting)
 	d.step("an old appliance announces a VIP", d.announceFromAppliance)
 	d.step("a site is lost and returns", d.loseSite)
-	d.step("every firewall loses a port", d.closePortEverywhere)
+	d.step("an outage, and a second outage", d.closePortsEverywhere)
 	d.step("the acceptance run", d.runAcceptance)
 }
 
