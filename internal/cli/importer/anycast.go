@@ -140,6 +140,10 @@ func (h *host) anycastService(defaults, sections []*directive) {
 	for _, d := range slices.Concat(defaults, sections) {
 		keys.children = append(keys.children, d.use().children...)
 	}
+	if err := h.source.spend(len(keys.children)); err != nil { // The defaults are copied for each section.
+		at.failf("%v", err)
+		return
+	}
 	skip := func(reason string) {
 		for _, d := range sections {
 			d.skip("%s", reason)

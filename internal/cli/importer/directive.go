@@ -56,10 +56,10 @@ func (d *directive) use() *directive {
 	return d
 }
 
-// notef records why d is not translated, or how its translation differs.
+// notef records why d is not translated, or how its translation differs. The output has a repeated note only once.
 func (d *directive) notef(format string, args ...any) {
-	if note := fmt.Sprintf(format, args...); d != nil && !slices.Contains(d.notes, note) {
-		d.notes = append(d.notes, note)
+	if d != nil {
+		d.notes = append(d.notes, fmt.Sprintf(format, args...))
 	}
 }
 

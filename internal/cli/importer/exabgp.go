@@ -77,9 +77,10 @@ func exabgpLine(t *tree, l line) error {
 			err = t.brace(l.place, tok.text)
 		}
 	}
-	if err == nil && lacksSemicolon(t.words) {
+	if err == nil && !t.spansLines && lacksSemicolon(t.words) {
 		return l.errorf("the statement does not end with a semicolon; is it a configuration of exabgp?")
 	}
+	t.spansLines = len(t.words) > 1
 	return err
 }
 

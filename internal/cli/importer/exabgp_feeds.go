@@ -14,6 +14,7 @@ type feeds []map[*directive]bool
 func feedsOf(root *directive, neighbours []*directive) (feeds, error) {
 	var all feeds
 	processes := root.all("process")
+	namedBy := map[*directive][]*directive{} // Many neighbours may inherit one api block.
 	for _, n := range neighbours {
 		own := map[*directive]bool{}
 		announced := &directive{children: (&directive{children: n.items("announce")}).all("ipv4", "ipv6")}
@@ -28,11 +29,14 @@ func feedsOf(root *directive, neighbours []*directive) (feeds, error) {
 			}
 		}
 		for _, api := range n.all("api") {
-			named, err := namedProcesses(api.use(), processes)
-			if err != nil {
-				return nil, err
+			if _, known := namedBy[api]; !known {
+				named, err := namedProcesses(api.use(), processes)
+				if err != nil {
+					return nil, err
+				}
+				namedBy[api] = named
 			}
-			for _, d := range named {
+			for _, d := range namedBy[api] {
 				own[d] = true
 			}
 		}
@@ -43,13 +47,18 @@ func feedsOf(root *directive, neighbours []*directive) (feeds, error) {
 
 // namedProcesses returns the processes that an api block names, or that it selects by a pattern.
 func namedProcesses(api *directive, processes []*directive) ([]*directive, error) {
-	var names []string
+	isNamed := map[string]bool{}
 	if d := api.take("processes"); d != nil {
-		names = list(d.words[1:]...)
+		for _, name := range list(d.words[1:]...) {
+			isNamed[name] = true
+		}
 	}
 	var patterns []*regexp.Regexp
 	if d := api.take("processes-match"); d != nil {
 		for _, word := range unbracketed(d.words[1:]) {
+			if err := d.source.spend(len(processes)); err != nil { // Each pattern is tried on each process.
+				return nil, d.errorf("%v", err)
+			}
 			pattern, err := regexp.Compile("^(?:" + word + ")") // Python's re.match starts at the beginning
 			if err != nil {
 				return nil, d.errorf("processes-match: %.60q is not understood; list the names under processes instead", word)
@@ -59,7 +68,7 @@ func namedProcesses(api *directive, processes []*directive) ([]*directive, error
 	}
 	return slices.DeleteFunc(slices.Clone(processes), func(p *directive) bool {
 		matches := func(pattern *regexp.Regexp) bool { return pattern.MatchString(p.arg(1)) }
-		return !slices.Contains(names, p.arg(1)) && !slices.ContainsFunc(patterns, matches)
+		return !isNamed[p.arg(1)] && !slices.ContainsFunc(patterns, matches)
 	}), nil
 }
 

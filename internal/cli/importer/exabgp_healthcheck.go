@@ -41,12 +41,18 @@ func healthcheckArgs(run *directive) ([]string, bool) {
 	if len(argv) == 1 { // ExaBGP 3 quotes the whole command
 		argv, _ = shellwords.Split(argv[0])
 	}
+	lastCommandOption := -1
+	for i, word := range argv {
+		if isCommandOption(word) {
+			lastCommandOption = i
+		}
+	}
 	for i, word := range argv {
 		name := path.Base(word)
 		module := i > 0 && (argv[i-1] == "-m" || path.Base(argv[i-1]) == "exabgp" || argv[i-1] == "--run")
 		// An operator's own script may also be named healthcheck.py, so its directory or its options must match too.
 		packaged := strings.HasSuffix(path.Dir(word), "exabgp/application")
-		copied := name == "healthcheck.py" && (packaged || slices.ContainsFunc(argv[i+1:], isCommandOption))
+		copied := name == "healthcheck.py" && (packaged || i < lastCommandOption)
 		if name == "exabgp-healthcheck" || copied || (module && strings.HasSuffix(name, "healthcheck")) {
 			return argv[i+1:], true
 		}
@@ -63,7 +69,7 @@ func isCommandOption(argument string) bool {
 // healthcheckOptions makes the options children of run, after those of the --config file, which they override.
 func healthcheckOptions(run *directive, args []string) error {
 	s := run.source
-	for i := 0; i < len(args); i++ {
+	for i := 0; i < len(args) && s.err == nil; i++ {
 		name, value, hasValue := strings.Cut(args[i], "=")
 		if len(name) > 2 && name[0] == '-' && strings.ContainsAny(name[1:2], "iftcnFpN") { // as in -i5
 			name = name[:2]

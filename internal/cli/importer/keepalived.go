@@ -2,6 +2,7 @@ package importer
 
 import (
 	"cmp"
+	"fmt"
 	"net/netip"
 	"slices"
 	"strings"
@@ -66,22 +67,34 @@ func readKeepalived(s *source, h *host) error {
 	}
 	k.strict = (&directive{children: root.items("global_defs")}).take("vrrp_strict") != nil
 	for _, group := range root.all("vrrp_sync_group") {
-		k.syncGroup(group)
+		if s.err == nil { // A limit may have been reached.
+			k.syncGroup(group)
+		}
 	}
 	for _, d := range root.all("vrrp_instance") {
-		if !d.used && len(d.notes) == 0 {
+		if !d.used && len(d.notes) == 0 && s.err == nil {
 			k.instance(d, d)
 		}
 	}
 	if len(h.instances) == 0 {
 		k.serversWithoutVRRP(root)
+		k.groupsWithoutVRRP(root)
 	}
 	if len(h.instances) == 0 {
-		return cmp.Or(s.err, s.wrongFormatError("vrrp_instance with a routable virtual_ipaddress"))
+		return cmp.Or(s.err, nothingToImportError(s, root))
 	}
 	h.directives = slices.Concat(root.children, p.includes)
 	keepalivedReasons().explain(h.directives, keepalivedKeywords)
 	return nil
+}
+
+// nothingToImportError returns the error for a file without a VIP. It doubts the format only if no block is keepalived's.
+func nothingToImportError(s *source, root *directive) error {
+	const lacks = "vrrp_instance with a routable virtual_ipaddress"
+	if root.all("global_defs", "vrrp_instance", "vrrp_script", "vrrp_sync_group", "virtual_server", "virtual_server_group") == nil {
+		return s.wrongFormatError(lacks)
+	}
+	return fmt.Errorf("%s: no %s found; import the node's main file, which includes the others", s.main, lacks)
 }
 
 // named returns the top-level block with a keyword and name, or nil.

@@ -39,19 +39,63 @@ func (k keepalived) virtualServers(in *instance) {
 // serversWithoutVRRP makes a service of each address in a file that only configures IPVS.
 func (k keepalived) serversWithoutVRRP(root *directive) {
 	for _, vs := range root.all("virtual_server") {
-		address := keepalivedAddress(vs.arg(1))
-		if !address.IsValid() || vs.used || len(k.host.instances) == maxInstances {
+		if vs.used {
 			continue
 		}
-		in := &instance{at: vs, host: k.host, name: "vip-" + address.String(), priority: 100}
-		in.addVIP(vs, netip.PrefixFrom(address, address.BitLen()))
-		if len(in.vips) == 0 {
-			continue
+		if in := k.instanceWithoutVRRP(vs, keepalivedAddress(vs.arg(1))); in != nil {
+			k.virtualServers(in)
 		}
-		vs.todof("no vrrp_instance says which node has this address; choose the service's order and its check")
-		k.virtualServers(in)
-		in.failback.set("mode", "never")
-		in.checks = []*check{alwaysUp(vs)}
-		k.host.instances = append(k.host.instances, in)
 	}
+}
+
+// groupsWithoutVRRP does the same for the entries "ADDRESS PORT" of each virtual_server_group.
+func (k keepalived) groupsWithoutVRRP(root *directive) {
+	protocols := map[string]string{} // by group
+	for _, vs := range root.all("virtual_server") {
+		if vs.arg(1) == "group" {
+			protocols[vs.arg(2)] = vs.take("protocol").arg(1)
+		}
+	}
+	byAddress := map[netip.Addr]*instance{}
+	for _, in := range k.host.instances {
+		byAddress[in.vips[0].Addr()] = in
+	}
+	for _, group := range root.all("virtual_server_group") {
+		isTCP := strings.EqualFold(cmp.Or(protocols[group.arg(1)], "TCP"), "TCP")
+		for _, entry := range group.children {
+			address := keepalivedAddress(entry.keyword())
+			if byAddress[address] == nil {
+				byAddress[address] = k.instanceWithoutVRRP(entry, address)
+			}
+			in := byAddress[address]
+			if in == nil {
+				continue
+			}
+			entry.use()
+			group.use().notef("rhid does not configure IPVS: keep this block in keepalived, or use another load balancer")
+			if strings.Contains(entry.keyword(), "-") {
+				entry.todof("only the first address of the range is imported; add the others to the service's vips")
+			}
+			if isTCP && entry.arg(1) != "" && entry.number(0, 0, 65535) > 0 {
+				in.addPort(entry.number(0, 0, 65535))
+			}
+		}
+	}
+}
+
+// instanceWithoutVRRP adds the instance for an address of IPVS. It returns nil if the address cannot be a VIP.
+func (k keepalived) instanceWithoutVRRP(at *directive, address netip.Addr) *instance {
+	if !address.IsValid() || len(k.host.instances) == maxInstances {
+		return nil
+	}
+	in := &instance{at: at, host: k.host, name: "vip-" + address.String(), priority: 100}
+	in.addVIP(at, netip.PrefixFrom(address, address.BitLen()))
+	if len(in.vips) == 0 {
+		return nil
+	}
+	at.todof("no vrrp_instance says which node has this address; choose the service's order and its check")
+	in.failback.set("mode", "never")
+	in.checks = []*check{alwaysUp(at)}
+	k.host.instances = append(k.host.instances, in)
+	return in
 }

@@ -167,3 +167,15 @@ func TestConditionsFollowTheConfigID(t *testing.T) {
 		}
 	}
 }
+
+func TestVirtualServerGroupIsKeepaliveds(t *testing.T) {
+	testTranslations(t, Keepalived, pair(), []translation{{
+		"addresses",
+		[]string{"virtual_server_group web {\n10.255.0.10 80\n10.255.0.10 8443\n10.255.0.20-29 25\nfwmark 1\n}\n"},
+		[]string{"ports: [80, 8443]", "ports: [25]", "TODO no vrrp_instance says", "TODO only the first address"},
+	}})
+	_, err := importTexts(t, Keepalived, pair(), "virtual_server_group web {\nfwmark 1\n}\n")
+	if err == nil || !strings.Contains(err.Error(), "import the node's main file") {
+		t.Errorf("a group without an address: %v", err)
+	}
+}

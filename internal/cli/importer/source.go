@@ -23,6 +23,7 @@ const (
 	maxIncludeDepth = 8
 	maxNesting      = 16
 	maxInstances    = 1024
+	maxPathBytes    = 4096 // Linux opens no longer path.
 )
 
 // source reads the files of one node.
@@ -115,6 +116,9 @@ func (s *source) directive(at place, words ...string) *directive {
 func (s *source) locate(from, path string) string {
 	if !filepath.IsAbs(path) {
 		return filepath.Join(filepath.Dir(from), path)
+	}
+	if len(path) > maxPathBytes {
+		return path
 	}
 	if rest, ok := strings.CutPrefix(path, s.usualDir()+"/"); ok && s.hasCopy(rest) {
 		return filepath.Join(filepath.Dir(s.main), rest)
@@ -231,6 +235,8 @@ type tree struct {
 	open   []*directive // the root, and the blocks that are not closed yet
 	words  []string
 	start  place // of words
+
+	spansLines bool // words may continue on the next line
 }
 
 func newTree(s *source) *tree {
@@ -250,6 +256,7 @@ func (t *tree) endStatement() {
 		parent := t.open[len(t.open)-1]
 		parent.children = append(parent.children, t.source.directive(t.start, t.words...))
 		t.words = nil
+		t.spansLines = false
 	}
 }
 
