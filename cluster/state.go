@@ -72,6 +72,9 @@ type ServiceState struct {
 
 	// Maintenance means that the sender has found a maintenance file (an observation), so failing health checks are expected.
 	Maintenance bool `json:"maintenance,omitempty"`
+	// ProxyDown means that the sender's health check gets no answer from the HAProxy on its host (an observation).
+	// Only reports read it.
+	ProxyDown bool `json:"proxy_down,omitempty"`
 	// NeverFailed means that the sender is in its first hold-down, and has not failed since its start or since it got
 	// the service. Only reports read it.
 	NeverFailed bool `json:"never_failed,omitempty"`
@@ -198,7 +201,8 @@ func (b *stateBody) check() error {
 		if len(v.Misses) > wire.MaxNodes || slices.ContainsFunc(v.Misses, func(n string) bool { return len(n) > wire.MaxWord }) {
 			return fmt.Errorf("%w: service %q misses the routes of %d nodes", errState, name, len(v.Misses))
 		}
-		n := max(len(v.Evidence), len(v.Left), len(v.HandoverDetail), len(v.Handover), len(v.Shift.Unshared), len(v.LastAttempt().Result))
+		n := max(len(v.Evidence), len(v.Brief), len(v.Left), len(v.HandoverDetail), len(v.Handover), len(v.Shift.Unshared),
+			len(v.LastAttempt().Result))
 		if n > maxEvidence {
 			return fmt.Errorf("%w: service %q: a sentence of %d bytes, at most %d", errState, name, n, maxEvidence)
 		}
@@ -209,6 +213,7 @@ func (b *stateBody) check() error {
 // truncated returns s with its free-text fields limited to maxEvidence.
 func (s ServiceState) truncated() ServiceState {
 	s.Evidence = wire.Truncate(s.Evidence, maxEvidence)
+	s.Brief = wire.Truncate(s.Brief, maxEvidence)
 	s.Left = wire.Truncate(s.Left, maxEvidence)
 	s.Shift.Unshared = wire.Truncate(s.Shift.Unshared, maxEvidence)
 	s.HandoverDetail = wire.Truncate(s.HandoverDetail, maxEvidence)

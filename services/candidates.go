@@ -33,7 +33,7 @@ func (d *decider) candidates(s Service, o overrides) []Candidate {
 			c.takeBack(failed, o)
 		} else {
 			if i >= len(s.Order) {
-				c.limit(Drained, Reason{CodeNotInOrder, "not in the service's order; announces until a listed node takes over"})
+				c.limit(Drained, Reason{Code: CodeNotInOrder, Evidence: "not in the service's order; announces until a listed node takes over"})
 			}
 			o.apply(c)
 		}
@@ -56,24 +56,24 @@ func (c *Candidate) winsAgainstEquals(s Service) bool {
 // applyFailureDetection lowers fitness on a lost heartbeat, a lost route or a handover timeout.
 func (c *Candidate) applyFailureDetection(view View) {
 	if c.Fitness == Unknown && c.Reason.Code == "" {
-		c.Reason = Reason{CodeNotChecked, "the node has not reported its health yet"}
+		c.Reason = Reason{Code: CodeNotChecked, Evidence: "the node has not reported its health yet"}
 	}
 	routeRemains := c.state.Announcing && c.state.Witness == SeesRoute
 	switch {
 	case !view.Alive && view.Lost && routeRemains:
-		c.Reason = Reason{CodeRouteSeen, "heartbeat lost, but the routers still have its route: failover is deferred"}
+		c.Reason = Reason{Code: CodeRouteSeen, Evidence: "heartbeat lost, but the routers still have its route: failover is deferred"}
 	case !view.Alive:
 		c.Fitness = Out
-		c.Reason = Reason{CodeNodeAbsent, "the node is down or unreachable"}
+		c.Reason = Reason{Code: CodeNodeAbsent, Evidence: "the node is down or unreachable"}
 	case c.state.Witness == RouteDoubtful && c.state.Announcing:
 		c.state.Converged = false
 	case c.state.Witness == RouteGone && c.state.Announcing:
 		c.state.Exported = false
 		c.state.Converged = false
-		c.limit(Stuck, Reason{CodeRouteGone, "every router lost the node's route while it should announce"})
+		c.limit(Stuck, Reason{Code: CodeRouteGone, Evidence: "every router lost the node's route while it should announce"})
 	}
 	if c.state.Overdue {
-		c.limit(Stuck, Reason{CodeNotExported, "elected, but its route was not advertised within handover_timeout"})
+		c.limit(Stuck, Reason{Code: CodeNotExported, Evidence: "elected, but its route was not advertised within handover_timeout"})
 	}
 }
 

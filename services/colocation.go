@@ -211,9 +211,10 @@ func (e *siteElection) explain(service string, candidates []Candidate) {
 		switch {
 		case c.Fitness == Ready && e.stays[service] != "":
 			why := fmt.Sprintf("it stays in site %s until the other members of group %s are stable", e.stays[service], e.Group)
-			c.Reason = Reason{CodeColocated, why}
+			c.Reason = Reason{Code: CodeColocated, Evidence: why}
 		case c.Fitness == Ready:
-			c.Reason = Reason{CodeColocated, fmt.Sprintf("group %s is colocated in site %s", e.Group, cmp.Or(e.Site, e.trial.site))}
+			why := fmt.Sprintf("group %s is colocated in site %s", e.Group, cmp.Or(e.Site, e.trial.site))
+			c.Reason = Reason{Code: CodeColocated, Evidence: why}
 		case c.inHoldDown():
 			c.Returns = c.Site == e.afterDelay
 		}

@@ -193,9 +193,10 @@ func (c *Candidate) explainDefeat(best *Candidate, elected string) {
 		c.Reason = c.Reason.and(elected)
 	case c.preference < best.preference:
 		why := fmt.Sprintf("its preference is %d, and that of %s is %d", c.preference, best.Node, best.preference)
-		c.Reason = Reason{CodeBetterNode, why}
+		c.Reason = Reason{Code: CodeBetterNode, Evidence: why}
 	default:
-		c.Reason = Reason{CodeBetterNode, elected}
+		c.Reason = Reason{Code: CodeBetterNode, Evidence: elected}
+		c.InLine = true
 	}
 }
 

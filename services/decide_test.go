@@ -16,7 +16,7 @@ func view(r Fitness) View {
 	if r == Trial {
 		code = CodeFailback
 	}
-	return View{Alive: true, Services: map[string]State{"s": {Fitness: r, Reason: Reason{code, "said so"}}}}
+	return View{Alive: true, Services: map[string]State{"s": {Fitness: r, Reason: Reason{Code: code, Evidence: "said so"}}}}
 }
 
 // brief formats a decision as one line: the elected nodes by rank, then the verdict.
@@ -58,7 +58,7 @@ func TestDecide(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			for n, v := range tt.views {
 				if s := v.Services["s"]; s.Fitness == Out {
-					v.Services["s"] = State{Fitness: Out, Reason: Reason{"said", "so"}}
+					v.Services["s"] = State{Fitness: Out, Reason: Reason{Code: "said", Evidence: "so"}}
 					tt.views[n] = v
 				}
 			}

@@ -10,7 +10,7 @@ func IsMajority(alive, nodes int) bool { return 2*alive > nodes }
 
 // NoQuorumReason is why a standby in a minority is Stuck.
 func NoQuorumReason() Reason {
-	return Reason{CodeNoQuorum, "no majority of nodes is reachable; a takeover requires quorum"}
+	return Reason{Code: CodeNoQuorum, Evidence: "no majority of nodes is reachable; a takeover requires quorum"}
 }
 
 // Unimpaired reports that an active node knows of no fault of its own. Only then is a standby that cannot reach it cut off.
@@ -78,7 +78,7 @@ func (in Inputs) endCutOffs() {
 				continue
 			}
 			state.Fitness = Ready
-			state.Reason = Reason{CodeHealthy, "no longer cut off"}
+			state.Reason = Reason{Code: CodeHealthy, Evidence: "no longer cut off"}
 			if state.Soon { // the cut-off was hiding a hold-down
 				state.Fitness = Trial
 				state.Code = CodeFailback

@@ -125,6 +125,7 @@ type Candidate struct {
 	Remedy  string  `json:"remedy,omitempty"`  // what would improve its fitness
 	Returns bool    `json:"returns,omitempty"` // it will preempt after its hold-down or first health checks
 	Share   int     `json:"share,omitempty"`   // percent of new connections during a shift or ramp
+	InLine  bool    `json:"in_line,omitempty"` // it is ready, and only its turn has not come
 
 	state         State
 	preference    int    // see Service.preference

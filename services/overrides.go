@@ -93,11 +93,11 @@ func (o overrides) apply(c *Candidate) {
 	pinned := o.pin == c.Node && o.pin != "" && o.pinned > drained
 	switch {
 	case o.drainedEverywhere && c.Usable():
-		c.limit(Out, Reason{CodeDrained, "the service is drained on every node"})
+		c.limit(Out, Reason{Code: CodeDrained, Evidence: "the service is drained on every node"})
 		return
 	case drained > 0 && !c.frozen && !pinned:
 		c.drained = true
-		c.limit(Drained, Reason{CodeDrained, "drained by an operator"})
+		c.limit(Drained, Reason{Code: CodeDrained, Evidence: "drained by an operator"})
 	}
 	if c.frozen {
 		c.overrideClock = o.frozen
@@ -107,6 +107,6 @@ func (o overrides) apply(c *Candidate) {
 	}
 	if pinned && c.Fitness >= Trial {
 		c.overrideClock = max(c.overrideClock, o.pinned)
-		c.Reason = Reason{CodePinned, "pinned to this node"}.and(c.Reason.Evidence)
+		c.Reason = Reason{Code: CodePinned, Evidence: "pinned to this node"}.and(c.Reason.Evidence)
 	}
 }

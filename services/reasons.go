@@ -1,5 +1,7 @@
 package services
 
+import "cmp"
+
 // Code is the typed reason of a verdict or a fitness. Alarms match on it.
 type Code string
 
@@ -83,11 +85,24 @@ var remedies = map[Code]string{
 type Reason struct {
 	Code     Code   `json:"code"`
 	Evidence string `json:"evidence"`
+	// Brief is the finding that has led to Code, without the background that Evidence adds, such as a passing health check
+	// or the active nodes. It is empty if Evidence has no background, or comes from a release before 0.8.0.
+	Brief string `json:"brief,omitempty"`
 }
 
-func (r Reason) and(more string) Reason {
-	if more != "" {
-		r.Evidence += "; " + more
+// Briefly returns the finding that has led to the code. The evidence of an older release is returned whole.
+func (r Reason) Briefly() string { return cmp.Or(r.Brief, r.Evidence) }
+
+// and adds background to the evidence.
+func (r Reason) and(background string) Reason {
+	if background != "" {
+		r.Brief = r.Briefly()
+		r.Evidence += "; " + background
 	}
 	return r
+}
+
+// waitReason returns why a node has to wait, although its health checks pass.
+func waitReason(code Code, health Reason, finding string) Reason {
+	return Reason{Code: code, Evidence: health.Evidence + "; " + finding, Brief: finding}
 }

@@ -109,7 +109,7 @@ func TestReasonOfUnknown(t *testing.T) {
 
 // Evidence is always one sentence.
 func TestEvidence(t *testing.T) {
-	r := Reason{CodeDrained, "an operator drains it"}
+	r := Reason{Code: CodeDrained, Evidence: "an operator drains it"}
 	if got := r.and("").and("healthy").Evidence; got != "an operator drains it; healthy" {
 		t.Error(got)
 	}

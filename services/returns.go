@@ -29,7 +29,7 @@ func holdDownSuperseded(s *Service, all []Candidate) {
 			successor := &all[j]
 			sameElection := !s.PerSite || successor.Site == c.Site
 			if sameElection && successor.Alive && successor.state.Supersedes(c.Node, &c.state, len(s.Order)) {
-				c.limit(Trial, Reason{CodeFailback, successor.Node + " has taken over meanwhile"})
+				c.limit(Trial, Reason{Code: CodeFailback, Evidence: successor.Node + " has taken over meanwhile"})
 				c.state.Term = successor.state.Term + 1
 			}
 		}
@@ -59,5 +59,5 @@ func (c *Candidate) takeBack(from string, o overrides) {
 	c.takesBack = true
 	c.overrideClock = math.MaxUint64
 	c.drained = o.drainClock(c.Node, c.Site) > 0
-	c.Reason = Reason{CodeMoveUndone, "the service was unreachable at " + from + ", so the move is undone"}
+	c.Reason = Reason{Code: CodeMoveUndone, Evidence: "the service was unreachable at " + from + ", so the move is undone"}
 }

@@ -17,7 +17,7 @@ import (
 func parseView(text string) View {
 	st := State{
 		Fitness: map[byte]Fitness{'u': Unknown, 'd': Out, 'k': Stuck, 'l': Drained, 't': Trial, 'r': Ready}[text[0]],
-		Reason:  Reason{CodeHealthy, "said so"},
+		Reason:  Reason{Code: CodeHealthy, Evidence: "said so"},
 	}
 	if st.Fitness < Ready {
 		st.Reason.Code = map[Fitness]Code{Unknown: CodeNotChecked, Out: CodePoolDown, Stuck: CodeNoRouter,
@@ -173,7 +173,7 @@ func rejected(unsynced bool) setting {
 		in.Refused = "its key is not trusted"
 		in.Unsynced = unsynced
 		st := in.Views["a2"].Services["s"]
-		st.Limit(Stuck, Reason{CodeRefused, in.Refused})
+		st.Limit(Stuck, Reason{Code: CodeRefused, Evidence: in.Refused})
 		in.Views["a2"].Services["s"] = st
 	}
 }

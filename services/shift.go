@@ -163,7 +163,7 @@ func (d *decider) applyShare(out *Decision) {
 	}
 	if other, found := firstMatch(out.Candidates, unweighted); found && !self.state.Announcing {
 		out.Verdict = Withdraw
-		out.Reason = Reason{CodeHandover, "waiting for " + other.Node + " to announce its share"}
+		out.Reason = Reason{Code: CodeHandover, Evidence: "waiting for " + other.Node + " to announce its share"}
 		return
 	}
 	out.Share = self.Share

@@ -7,7 +7,7 @@ import "slices"
 func (c *Candidate) pinToSite(site string, clock uint64) {
 	if c.Site == site && c.Fitness >= Trial && clock > c.overrideClock {
 		c.overrideClock = clock
-		c.Reason = Reason{CodePinned, "pinned to site " + site}.and(c.Reason.Evidence)
+		c.Reason = Reason{Code: CodePinned, Evidence: "pinned to site " + site}.and(c.Reason.Evidence)
 	}
 }
 

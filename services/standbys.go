@@ -23,7 +23,8 @@ func (c *Candidate) demoteIfBlocked() {
 	}
 	c.comesLast = true
 	c.Fitness = Trial
-	c.Reason = Reason{CodeBlocked, "its last standby probe showed that it would not accept clients, so the other standbys come first"}
+	const why = "its last standby probe showed that it would not accept clients, so the other standbys come first"
+	c.Reason = Reason{Code: CodeBlocked, Evidence: why}
 }
 
 // preferRestartedNodes ends the hold-down of a node that has only restarted, if the active node is drained or stops.
@@ -44,7 +45,7 @@ func preferRestartedNodes(s *Service, group []Candidate) {
 		isLaterStandby := func(other Candidate) bool { return other.Fitness == Ready && c.Precedes(other) }
 		if c.hasOnlyRestarted() && slices.ContainsFunc(group, isLaterStandby) {
 			c.Fitness = Ready
-			c.Reason = Reason{CodeHealthy, "it has only restarted, and the service has to move anyway"}
+			c.Reason = Reason{Code: CodeHealthy, Evidence: "it has only restarted, and the service has to move anyway"}
 		}
 	}
 }

@@ -68,7 +68,7 @@ type damping struct {
 
 // NewTracker returns a Tracker with unknown health.
 func NewTracker(r Rules) *Tracker {
-	return &Tracker{rules: r, reason: Reason{CodeNotChecked, "no health check has a result yet"}}
+	return &Tracker{rules: r, reason: Reason{Code: CodeNotChecked, Evidence: "no health check has a result yet"}}
 }
 
 // Configure replaces the rules and keeps the state.
@@ -212,7 +212,7 @@ func (t *Tracker) State(now time.Time) (State, time.Time) {
 	}
 	if until := t.dampedUntil(now); !until.IsZero() {
 		why := fmt.Sprintf("flapping, damped until %s", until.Format("15:04:05 -0700"))
-		return wait(Reason{CodeDamped, t.reason.Evidence}.and(why), until)
+		return wait(waitReason(CodeDamped, t.reason, why), until)
 	}
 	ready := t.since.Add(t.rules.Delay)
 	mode := t.rules.Failback
@@ -222,10 +222,10 @@ func (t *Tracker) State(now time.Time) (State, time.Time) {
 		t.holdDownOver = true
 		return state(Ready, t.reason), time.Time{}
 	case mode == FailbackManual:
-		return state(Trial, Reason{CodeFailback, t.reason.Evidence}.and("fail-back waits for an operator")), time.Time{}
+		return state(Trial, waitReason(CodeFailback, t.reason, "fail-back waits for an operator")), time.Time{}
 	default:
 		why := fmt.Sprintf("healthy since %s, ready after %s", t.since.Format("15:04:05 -0700"), t.rules.Delay)
-		return wait(Reason{CodeFailback, t.reason.Evidence}.and(why), ready)
+		return wait(waitReason(CodeFailback, t.reason, why), ready)
 	}
 }
 

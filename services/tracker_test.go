@@ -8,8 +8,8 @@ import (
 
 func TestTracker(t *testing.T) {
 	t0 := time.Date(2026, 11, 29, 3, 0, 0, 0, time.UTC)
-	healthy := Reason{CodeHealthy, "2 of 2 servers up"}
-	sick := Reason{CodePoolDown, "0 of 2 servers up"}
+	healthy := Reason{Code: CodeHealthy, Evidence: "2 of 2 servers up"}
+	sick := Reason{Code: CodePoolDown, Evidence: "0 of 2 servers up"}
 	type step struct {
 		at     time.Duration
 		health Health // HealthUnknown: only time passes
@@ -61,7 +61,7 @@ func TestTracker(t *testing.T) {
 				case HealthUp:
 					tr.Observe(HealthUp, healthy, now)
 				case HealthLimited:
-					tr.Observe(HealthLimited, Reason{CodeMaintenance, "worked on"}, now)
+					tr.Observe(HealthLimited, Reason{Code: CodeMaintenance, Evidence: "worked on"}, now)
 				case HealthDown:
 					tr.Observe(HealthDown, sick, now)
 				}
@@ -100,7 +100,7 @@ func TestTrackerLostSessions(t *testing.T) {
 	now := time.Date(2026, 11, 29, 3, 0, 0, 0, time.UTC)
 	tr := NewTracker(Rules{Failback: FailbackAuto, Delay: time.Minute,
 		Damping: Damping{Penalty: 1000, Suppress: 1500, Reuse: 750, HalfLife: time.Minute}})
-	lost := Reason{CodeNoRouter, "no BGP session is established"}
+	lost := Reason{Code: CodeNoRouter, Evidence: "no BGP session is established"}
 	steps := []struct {
 		why  Reason
 		want Fitness
@@ -156,7 +156,7 @@ func TestTrackerStarting(t *testing.T) {
 	now := time.Now()
 	up := func(tr *Tracker) { tr.Observe(HealthUp, Reason{}, now) }
 	down := func(tr *Tracker) { tr.Observe(HealthDown, Reason{}, now) }
-	silent := func(tr *Tracker) { tr.Routed(Reason{CodeNoRouter, "no session"}, now) }
+	silent := func(tr *Tracker) { tr.Routed(Reason{Code: CodeNoRouter, Evidence: "no session"}, now) }
 	for _, tt := range []struct {
 		name     string
 		steps    []func(*Tracker)
@@ -210,8 +210,8 @@ func TestTrackerResumeHoldDown(t *testing.T) {
 func TestUnknownHealthKeepsLastResult(t *testing.T) {
 	now := time.Now()
 	tr := NewTracker(Rules{Failback: FailbackNever})
-	tr.Observe(HealthUp, Reason{CodeHealthy, "up"}, now)
-	tr.Observe(HealthUnknown, Reason{CodeNotChecked, "a new check has not come to an answer"}, now)
+	tr.Observe(HealthUp, Reason{Code: CodeHealthy, Evidence: "up"}, now)
+	tr.Observe(HealthUnknown, Reason{Code: CodeNotChecked, Evidence: "a new check has not come to an answer"}, now)
 	if st, _ := tr.State(now); st.Fitness != Ready {
 		t.Errorf("it is %s", st.Fitness)
 	}

@@ -11,7 +11,7 @@ func (d *decider) verdict(s Service, o overrides, groups [][]Candidate, out *Dec
 	own := slices.IndexFunc(groups, func(g []Candidate) bool { return candidateIndex(g, d.in.Self) >= 0 })
 	if own < 0 {
 		out.Verdict = Withdraw
-		out.Reason = Reason{CodeNotInOrder, fmt.Sprintf("the order of %s does not name %s", s.Name, d.in.Self)}
+		out.Reason = Reason{Code: CodeNotInOrder, Evidence: fmt.Sprintf("the order of %s does not name %s", s.Name, d.in.Self)}
 		return
 	}
 	group := groups[own]
@@ -48,7 +48,7 @@ func candidateIndex(cands []Candidate, node string) int {
 func (d *decider) decideTakeover(s Service, group []Candidate, self Candidate, out *Decision) {
 	out.Verdict = Announce
 	out.Rank = self.Rank
-	out.Reason = Reason{CodeChosen, fmt.Sprintf("%s, rank %d; %s", self.Fitness.Describe(), self.Rank, self.Reason.Evidence)}
+	out.Reason = Reason{Code: CodeChosen, Evidence: fmt.Sprintf("%s, rank %d; %s", self.Fitness.Describe(), self.Rank, self.Reason.Evidence)}
 	if self.Reason.Code == CodePinned || self.takesBack {
 		out.Reason.Code = self.Reason.Code
 	}
@@ -59,24 +59,24 @@ func (d *decider) decideTakeover(s Service, group []Candidate, self Candidate, o
 	switch routed := d.in.Routed[s.Name]; {
 	case d.in.Certainty == Settling:
 		out.Verdict = Undecided
-		out.Reason = Reason{CodeSettling, "waiting for the state of all nodes"}
+		out.Reason = Reason{Code: CodeSettling, Evidence: "waiting for the state of all nodes"}
 	case d.in.LacksQuorum():
 		why := fmt.Sprintf("%d of %d nodes are reachable; a takeover requires quorum", d.in.liveNodes(), len(d.in.Nodes))
 		out.Verdict = Withdraw
-		out.Reason = Reason{CodeNoQuorum, why}
+		out.Reason = Reason{Code: CodeNoQuorum, Evidence: why}
 	case d.in.Refused != "" && routed != "":
 		out.Verdict = Withdraw
-		out.Reason = Reason{CodeRefused, fmt.Sprintf("%s; and the routers show that %s announces", d.in.Refused, routed)}
+		out.Reason = Reason{Code: CodeRefused, Evidence: fmt.Sprintf("%s; and the routers show that %s announces", d.in.Refused, routed)}
 	case d.in.Unsynced:
 		out.Verdict = Withdraw
-		out.Reason = Reason{CodeRefused, d.in.Refused}.and("peers may announce the service or have drained it")
+		out.Reason = Reason{Code: CodeRefused, Evidence: d.in.Refused}.and("peers may announce the service or have drained it")
 	case self.state.Code == CodeRefused && slices.ContainsFunc(out.Candidates, active): // in another site
 		out.Verdict = Withdraw
-		out.Reason = Reason{CodeRefused, d.in.Refused}.and("announced by " + names(out.Candidates, active))
+		out.Reason = Reason{Code: CodeRefused, Evidence: d.in.Refused}.and("announced by " + names(out.Candidates, active))
 	default:
 		if better := d.preferredStartingNode(s, group, self); better != "" {
 			out.Verdict = Undecided
-			out.Reason = Reason{CodeSettling, better + " has higher priority and is still starting"}
+			out.Reason = Reason{Code: CodeSettling, Evidence: better + " has higher priority and is still starting"}
 		}
 	}
 }
@@ -127,7 +127,7 @@ func (d *decider) decideHandover(s Service, o overrides, group []Candidate, self
 		d.decideAfterLocalFailure(s, self, missing, out)
 	case missing != "":
 		out.Verdict = Hold
-		out.Reason = Reason{CodeHandover, "announces until these are exported: " + missing}.and(self.Reason.Evidence)
+		out.Reason = Reason{Code: CodeHandover, Evidence: "announces until these are exported: " + missing}.and(self.Reason.Evidence)
 	case out.Draining && !self.state.Waited:
 		out.Verdict = Hold
 		out.Reason = self.Reason
@@ -161,18 +161,19 @@ func (d *decider) decideAfterLocalFailure(s Service, self Candidate, missing str
 		// Peers may be about to detect the same fault, which would leave no active node.
 		out.Verdict = Hold
 		out.Degraded = true
-		out.Reason = Reason{CodeBrake, "a shared dependency failed, and max_withdrawals is reached"}.and(self.Reason.Evidence)
+		out.Reason = Reason{Code: CodeBrake, Evidence: "a shared dependency failed, and max_withdrawals is reached"}.and(self.Reason.Evidence)
 	case (s.KeepDown || rateLimited) && missing != "":
 		// The same fault may hit the successor a moment later, so the last active node must not withdraw yet.
 		out.Verdict = Hold
 		out.Degraded = true
-		out.Reason = Reason{CodeHandover, "unhealthy, but announces until these are exported: " + missing}.and(self.Reason.Evidence)
+		why := "unhealthy, but announces until these are exported: " + missing
+		out.Reason = Reason{Code: CodeHandover, Evidence: why}.and(self.Reason.Evidence)
 	case s.KeepDown && !self.state.Waited:
 		// It may also hit nodes that already announce: all would withdraw at once, each relying on the others.
 		out.Verdict = Hold
 		out.Degraded = true
 		why := "unhealthy, but announces for drain_time in case the other nodes fail too"
-		out.Reason = Reason{CodeHandover, why}.and(self.Reason.Evidence)
+		out.Reason = Reason{Code: CodeHandover, Evidence: why}.and(self.Reason.Evidence)
 	default:
 		out.Verdict = Withdraw
 		out.Reason = self.Reason
@@ -196,20 +197,21 @@ func (d *decider) decideAllDown(s Service, group []Candidate, self Candidate, ou
 	case s.KeepDown && last == self.Node:
 		out.Verdict = Announce
 		out.Degraded = true
-		out.Reason = Reason{CodeKeptDown, "no node can serve, the last active node keeps announcing"}.and(self.Reason.Evidence)
+		out.Reason = Reason{Code: CodeKeptDown, Evidence: "no node can serve, the last active node keeps announcing"}.and(self.Reason.Evidence)
 	case peerIsLast && s.KeepDown && self.state.Announcing && !announcesAsLastResort(group[candidateIndex(group, last)]):
 		// Until their views converge, two nodes might each treat the other as the last active node.
 		out.Verdict = Hold
 		out.Degraded = true
 		why := "no node can serve; announcing until " + last + " takes over and routing converges"
-		out.Reason = Reason{CodeKeptDown, why}.and(self.Reason.Evidence)
+		out.Reason = Reason{Code: CodeKeptDown, Evidence: why}.and(self.Reason.Evidence)
 	case peerIsLast && (s.KeepDown || rateLimited):
 		out.Verdict = Withdraw
-		out.Reason = Reason{CodeBetterNode, "no node can serve, and " + last + " keeps announcing as the last active node"}
+		out.Reason = Reason{Code: CodeBetterNode, Evidence: "no node can serve, and " + last + " keeps announcing as the last active node"}
 	case d.in.Budget == 0 && !local:
 		out.Verdict = Announce
 		out.Degraded = true
-		out.Reason = Reason{CodeBrake, "it fails on every node at once, and max_withdrawals is reached"}.and(self.Reason.Evidence)
+		why := "it fails on every node at once, and max_withdrawals is reached"
+		out.Reason = Reason{Code: CodeBrake, Evidence: why}.and(self.Reason.Evidence)
 	default:
 		out.Verdict = Withdraw
 		out.Reason = self.Reason

@@ -91,7 +91,7 @@ func failService(states map[string]State, all []Service, name string) {
 		if s.Is(name) {
 			st := states[s.Name]
 			st.Fitness = Out
-			st.Reason = Reason{CodeCheckDown, simulatedFailure}
+			st.Reason = Reason{Code: CodeCheckDown, Evidence: simulatedFailure}
 			states[s.Name] = st
 		}
 	}
@@ -210,6 +210,7 @@ type Outlook struct {
 
 	Groups  []Placement `json:"groups,omitempty"`  // where the colocated groups would be
 	Changes []string    `json:"changes,omitempty"` // one sentence per local session, check or VIP that a reload changes
+	Changed []Change    `json:"changed,omitempty"` // Changes as fields, without Failing; nil in the answers of daemons before 0.8.0
 
 	Removals []string `json:"removals,omitempty"` // what a reload takes from clients, such as "service web"
 
@@ -275,7 +276,7 @@ func AllHealthy(nodes []Node, services []Service) Inputs {
 	for _, n := range nodes {
 		v := View{Alive: true, Services: map[string]State{}}
 		for _, s := range services {
-			v.Services[s.Name] = State{Fitness: Ready, Reason: Reason{CodeHealthy, "assumed healthy"}}
+			v.Services[s.Name] = State{Fitness: Ready, Reason: Reason{Code: CodeHealthy, Evidence: "assumed healthy"}}
 		}
 		in.Views[n.Name] = v
 	}

@@ -8,3 +8,6 @@ const CauseNoAdjacency Cause = "no-adjacency"
 
 // CauseStalled is a cause of the alarm overloaded: the daemon's process has not run for seconds.
 const CauseStalled Cause = "stalled"
+
+// CauseProxyDown is a cause of the alarm cannot-serve: the HAProxy on the node's host does not answer the health check.
+const CauseProxyDown Cause = "proxy-down"

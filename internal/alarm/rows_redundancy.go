@@ -20,6 +20,14 @@ func redundancyRows() []Row {
 				Meaning: "节点在线，但健康检查失败或无法发布路由已达 3 秒。排空期间、存在维护文件时以及节点启动后 10 秒内不触发。",
 				Advice:  "修复告警指出的被检查服务器或路由器会话；计划内作业前先排空节点。",
 			},
+			Variants: []Variant{{
+				Cause: CauseProxyDown, Grade: GradeProblem,
+				Command:      "systemctl status haproxy # on that node",
+				EnglishTitle: "HAProxy does not answer", ChineseTitle: "HAProxy 无应答",
+				English: "HAProxy has stopped or hangs on that node, so none of its services can run there. " +
+					"Find out why with `systemctl status haproxy`, and restart it. Before planned work, drain the node.",
+				Chinese: "该节点上的 HAProxy 已停止或挂起，因此它的所有服务都无法在该节点运行。请用 `systemctl status haproxy` 查明原因，然后重启它；计划内作业前先排空节点。",
+			}},
 		},
 		{
 			Code: "wanted-not-actual", Severity: Warning, Scope: OneNode, Headline: Healthy, FromDrift: false,

@@ -3,7 +3,6 @@ package cli
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -155,33 +154,23 @@ func (b *briefing) describeNode(c *services.Candidate) string {
 }
 
 // describeReason returns what keeps a node from being an ordinary active node or standby, and what would end that.
-// The evidence is a list of clauses, among which are the active nodes and the result of a passing health check.
 func describeReason(c *services.Candidate) string {
-	clauses := slices.DeleteFunc(strings.Split(c.Reason.Evidence, "; "), func(clause string) bool {
-		return clause == "" || strings.HasSuffix(clause, " is active") || strings.HasSuffix(clause, " are active")
-	})
 	code := c.Reason.Code
+	finding := cmp.Or(c.Reason.Briefly(), strings.ReplaceAll(string(code), "-", " "))
 	saidElsewhere := []services.Code{services.CodeHealthy, services.CodeChosen, services.CodeBlocked}
-	causeComesFirst := []services.Code{services.CodePinned, services.CodeStopping, services.CodeNoRouter, services.CodeCutOff}
-	remedy := prefixed("; eligible when ", c.Remedy)
 	switch {
-	case slices.Contains(saidElsewhere, code), code == services.CodeBetterNode && len(clauses) == 0:
+	case slices.Contains(saidElsewhere, code), code == services.CodeBetterNode && c.InLine:
 		return ""
 	case code == services.CodeDrained:
 		return "rhid undrain ends the drain"
 	case code == services.CodeDrill:
 		return "a drill simulates its failure"
-	case len(clauses) == 0:
-		return strings.ReplaceAll(string(code), "-", " ") + remedy
-	case code == services.CodeFailback: // Its cause may come before or after the result of the health check.
-		clauses = slices.DeleteFunc(clauses, regexp.MustCompile(`\b(is|servers|checks) up\b`).MatchString)
-		return strings.Join(append(clauses, "rhid failback ends the hold-down"), "; ")
+	case code == services.CodeFailback:
+		return finding + "; rhid failback ends the hold-down"
 	case code == services.CodeDamped:
-		return clauses[len(clauses)-1]
-	case slices.Contains(causeComesFirst, code):
-		return clauses[0] + remedy
+		return finding
 	default:
-		return strings.Join(clauses, "; ") + remedy
+		return finding + prefixed("; eligible when ", c.Remedy)
 	}
 }
 

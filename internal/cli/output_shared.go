@@ -1,9 +1,10 @@
 package cli
 
 import (
-	"regexp"
 	"slices"
 	"strings"
+
+	"rhid/services"
 )
 
 // sharedLines collects the subjects of which the same is said, so that it can be printed once.
@@ -26,29 +27,41 @@ func (s *sharedLines) add(text, subject string) {
 
 // joinEqualChanges gives one line to a change that is the same for several services, nodes, sites or health checks, as
 // after an edit of the defaults: "services.{atm, pos}.failback.delay: 1m -> 5s".
-func joinEqualChanges(changes []string) []string {
-	const placeholder = "\x00"
-	setting := regexp.MustCompile(`^((?:services|nodes|sites|checks)\.)([^. :]+)(\..*)$`)
-	effect := regexp.MustCompile(`^(check )(\S+)( changes| ends| is new)$`)
+func joinEqualChanges(changes []services.Change) []string {
 	var shared sharedLines
+	withoutSubject := map[string]services.Change{}
 	for _, change := range changes {
-		parts := setting.FindStringSubmatch(change)
-		if parts == nil {
-			parts = effect.FindStringSubmatch(change)
+		change.Path = slices.Clone(change.Path)
+		var subject string
+		if field := subjectOf(&change); field != nil {
+			subject = *field
+			*field = ""
 		}
-		if parts == nil {
-			shared.add(change, "")
-		} else {
-			shared.add(parts[1]+placeholder+parts[3], parts[2])
-		}
+		shared.add(change.String(), subject)
+		withoutSubject[change.String()] = change
 	}
 	lines := make([]string, len(shared.texts))
 	for i, text := range shared.texts {
-		names := strings.Join(shared.subjects[text], ", ")
-		if len(shared.subjects[text]) > 1 {
-			names = "{" + names + "}"
+		change := withoutSubject[text]
+		if field := subjectOf(&change); field != nil {
+			*field = strings.Join(shared.subjects[text], ", ")
+			if len(shared.subjects[text]) > 1 {
+				*field = "{" + *field + "}"
+			}
 		}
-		lines[i] = strings.Replace(text, placeholder, names, 1)
+		lines[i] = change.String()
 	}
 	return lines
+}
+
+// subjectOf returns the field of a change that names its service, node, site or health check, or nil.
+func subjectOf(change *services.Change) *string {
+	switch {
+	case change.Kind == services.ChangeCheck:
+		return &change.Name
+	case len(change.Path) > 2 && slices.Contains([]string{"services", "nodes", "sites", "checks"}, change.Path[0]):
+		return &change.Path[1]
+	default:
+		return nil
+	}
 }

@@ -41,7 +41,10 @@ func TestStatusNamesDifferingKeysWithoutAnAlarm(t *testing.T) {
 // sameFaultEverywhere returns the alarms of a service that has failed on four nodes, and of two other faults.
 func sameFaultEverywhere() []control.Alarm {
 	alarms := []control.Alarm{
-		{Code: control.AlarmNoStandby, What: "pos", Service: "pos", InvolvedNodes: []string{"e"}, Detail: "e: failed"},
+		{
+			Code: control.AlarmNoStandby, What: "pos", Service: "pos", Detail: "e: failed",
+			AlarmFields: control.AlarmFields{InvolvedNodes: []string{"e"}},
+		},
 		{Code: control.AlarmNodeDead, What: "e", Detail: "no heartbeat"},
 		{Code: control.AlarmClientsFailing, What: "atm@d", Service: "atm", Detail: "0 of 9 completed"},
 		{Code: control.AlarmNeighbourDown, What: "r1", Detail: "refused"},

@@ -58,7 +58,10 @@ func webAt(node string, basis control.Basis, steppedDown ...string) control.Stat
 	status := control.Status{Services: []control.Service{web}, Cluster: &control.Cluster{}}
 	for _, other := range steppedDown {
 		status.Alarms = append(status.Alarms,
-			control.Alarm{Code: control.AlarmSteppedDown, What: "web@" + other, Service: "web", AffectedNode: other, Detail: "last resort"})
+			control.Alarm{
+				Code: control.AlarmSteppedDown, What: "web@" + other, Service: "web", Detail: "last resort",
+				AlarmFields: control.AlarmFields{AffectedNode: other},
+			})
 	}
 	return status
 }

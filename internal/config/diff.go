@@ -11,13 +11,22 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"rhid/internal/config/strict"
+	"rhid/services"
 )
 
 // Diff returns "key: old -> new" for each setting that differs once defaults and variables
 // are resolved. A changed secret is listed with both values masked. A key that only comes or goes with
 // its default, as when a health check gets another type, is left out.
-func Diff(old, next *Config) []string {
-	return diffSettings("", settingsOf(old), settingsOf(next))
+func Diff(old, next *Config) (lines []string) {
+	for _, change := range Changes(old, next) {
+		lines = append(lines, change.String())
+	}
+	return lines
+}
+
+// Changes returns what Diff lists, as fields.
+func Changes(old, next *Config) []services.Change {
+	return diffSettings(nil, settingsOf(old), settingsOf(next))
 }
 
 // setting is a subtree of a configuration. The zero value is an absent key.
@@ -36,37 +45,39 @@ func settingsOf(cfg *Config) setting {
 	return setting{masked: shown.fields(root), plain: forLoading().fields(root), brief: brief.fields(root)}
 }
 
-func diffSettings(path string, old, next setting) []string {
+func diffSettings(path []string, old, next setting) []services.Change {
 	oldKeys, oldValues := old.children()
 	nextKeys, nextValues := next.children()
 	if len(oldKeys) == 0 || len(nextKeys) == 0 {
 		if flowText(old.plain) == flowText(next.plain) {
 			return nil
 		}
-		return []string{fmt.Sprintf("%s: %s -> %s", path, old.text(), next.text())}
+		return []services.Change{{Kind: services.ChangeSetting, Path: path, Effect: old.text() + " -> " + next.text()}}
 	}
-	var lines, oldOrder, nextOrder []string
-	pathOf := func(key string) string { return strings.TrimPrefix(path+"."+key, ".") }
+	var changes []services.Change
+	var oldOrder, nextOrder []string
+	pathOf := func(key string) []string { return append(slices.Clip(path), key) }
 	for _, key := range oldKeys {
 		_, kept := nextValues[key]
 		if kept {
 			oldOrder = append(oldOrder, key)
 		}
 		if kept || !old.hasDefault(oldValues[key]) {
-			lines = append(lines, diffSettings(pathOf(key), oldValues[key], nextValues[key])...)
+			changes = append(changes, diffSettings(pathOf(key), oldValues[key], nextValues[key])...)
 		}
 	}
 	for _, key := range nextKeys {
 		if _, kept := oldValues[key]; kept {
 			nextOrder = append(nextOrder, key)
 		} else if !next.hasDefault(nextValues[key]) {
-			lines = append(lines, diffSettings(pathOf(key), setting{}, nextValues[key])...)
+			changes = append(changes, diffSettings(pathOf(key), setting{}, nextValues[key])...)
 		}
 	}
 	if old.masked.Kind == yaml.SequenceNode && !slices.Equal(oldOrder, nextOrder) {
-		lines = append(lines, fmt.Sprintf("%s: order %v -> %v", path, oldOrder, nextOrder))
+		effect := fmt.Sprintf("order %v -> %v", oldOrder, nextOrder)
+		changes = append(changes, services.Change{Kind: services.ChangeSetting, Path: path, Effect: effect})
 	}
-	return lines
+	return changes
 }
 
 // hasDefault reports whether a key of this section has its default.

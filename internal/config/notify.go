@@ -93,7 +93,9 @@ const (
 const formatAlertmanager = `[{{range $i, $a := .Alerts}}{{if $i}},{{end}}
 {"labels": {"alertname": {{json .Name}}, "subject": {{json .Subject}}, "service": {{json .Service}},
   "host": {{json .Host}}, "severity": {{json .Severity}}, "cluster": {{json $.Cluster}}{{if .Drill}}, "drill": "true"{{end}}},
- "annotations": {"summary": {{json .Text}}}, "startsAt": {{json .Began}}, "endsAt": {{json .Ends}}}{{end}}]`
+ "annotations": {"summary": {{json .Text}}
+  {{- range $name, $text := .FieldTexts}}{{if $text}}, {{json $name}}: {{json $text}}{{end}}{{end}}},
+ "startsAt": {{json .Began}}, "endsAt": {{json .Ends}}}{{end}}]`
 
 // Body returns the template of the webhook's body.
 func (w *Webhook) Body(readFile func(string) ([]byte, error)) (*template.Template, error) {

@@ -94,7 +94,10 @@ func (p *proposal) outlook(views map[string]services.View) services.Outlook {
 	after.Services = p.next.Deciding(nil)
 	after.Views = views
 	out := services.Compare([]string{}, services.SteadyState(p.inputs), services.SteadyState(after))
-	out.Changes = append(config.Diff(p.from.Config, p.next.Config), p.from.Changes(p.next)...)
+	out.Changed = append(config.Changes(p.from.Config, p.next.Config), p.from.Changes(p.next)...)
+	for _, change := range out.Changed {
+		out.Changes = append(out.Changes, change.String())
+	}
 	out.Removals = config.Removals(p.from.Config, p.next.Config)
 	return out
 }

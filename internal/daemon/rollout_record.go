@@ -18,13 +18,14 @@ func (x *reloader) RecordRollout(ctx context.Context, r control.RolloutRecord) e
 		if r.Revision != 0 {
 			event.Detail += fmt.Sprintf(", revision %d,", r.Revision)
 		}
-		event.Detail += " by " + r.Who
+		event.Brief = "by " + r.Who
 		if r.Operator != "" {
-			event.Detail += fmt.Sprintf(" for %.200s", r.Operator)
+			event.Brief += fmt.Sprintf(" for %.200s", r.Operator)
 		}
 		if r.Why != "" {
-			event.Detail += fmt.Sprintf(": %.1000s", r.Why)
+			event.Brief += fmt.Sprintf(": %.1000s", r.Why)
 		}
+		event.Detail += " " + event.Brief
 		x.journal.add(event)
 		return nil
 	})

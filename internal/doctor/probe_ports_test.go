@@ -29,7 +29,10 @@ func TestCorrectionOpensThePortsWhoseProbesAreDropped(t *testing.T) {
 		"service probes": {alarm.CausePortsLost, []int{80, 443}, tcp},
 		"both":           {"", []int{80, 443}, tcp + " && " + udp},
 	} {
-		group := control.AlarmGroup{Alarm: control.Alarm{Code: control.AlarmProbesFiltered, Cause: tt.cause, Ports: tt.ports}}
+		group := control.AlarmGroup{Alarm: control.Alarm{
+			Code:        control.AlarmProbesFiltered,
+			AlarmFields: control.AlarmFields{Cause: tt.cause, Ports: tt.ports},
+		}}
 		finding := alarmFinding(&group, "lb1", cfg)
 		if command, _, _ := strings.Cut(finding.Correction, " # "); command != tt.want {
 			t.Errorf("%s: want the command %q, got %q", name, tt.want, command)

@@ -171,7 +171,9 @@ func (ev ForwardingObserved) apply(e *Engine) {
 type Stalled struct{ For time.Duration }
 
 func (ev Stalled) apply(e *Engine) {
-	recordDaemonEvent(&e.node, control.StoodStill, "", ev.For.String())
+	stall := control.Event{Kind: "daemon", Subject: e.node.Self(), What: control.StoodStill, Onset: e.node.Now.Add(-ev.For)}
+	stall.Detail = ev.For.String() // Releases before 0.8.0 parse it.
+	e.node.Record(slog.LevelInfo, stall)
 	for _, s := range e.local {
 		s.resumeAfterPause()
 	}

@@ -70,6 +70,7 @@ func (s *service) published(phase Phase) cluster.ServiceState {
 		State:       s.ownState(),
 		Of:          exported.Of,
 		Maintenance: s.health.UnderMaintenance,
+		ProxyDown:   s.health.IsProxyDown(),
 		Handover:    s.handover.State.Published(),
 		Backup:      s.handover.State.IsBackup(),
 		Refused:     s.export.Refusal.Reason != "",

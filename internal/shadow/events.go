@@ -1,7 +1,7 @@
 package shadow
 
 import (
-	"strings"
+	"cmp"
 
 	"rhid/internal/api/control"
 )
@@ -17,7 +17,7 @@ func Hypothetical(e control.Event) (control.Event, bool) {
 		e.What = "would " + e.What
 	case e.Kind == "route":
 		e.What = "would be " + e.What
-		e.Detail, _, _ = strings.Cut(e.Detail, ": ") // the VIPs, without the read-back
+		e.Detail = cmp.Or(e.Brief, e.Detail) // the VIPs, without the read-back
 	case e.Kind == control.EventFailover, e.Kind == "dns":
 		e.What = "in shadow: " + e.What
 	}

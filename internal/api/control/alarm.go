@@ -1,6 +1,9 @@
 package control
 
 import (
+	"fmt"
+	"reflect"
+	"strings"
 	"time"
 
 	"rhid/internal/alarm"
@@ -16,11 +19,7 @@ type Alarm struct {
 	Detail  string    `json:"detail"`
 	Drill   bool      `json:"drill,omitempty"` // caused by a drill alone
 
-	Cause         alarm.Cause `json:"cause,omitempty"`          // which of the code's possible faults the evidence shows
-	AffectedNode  string      `json:"affected_node,omitempty"`  // the node that it is about, if it singles one out
-	InvolvedNodes []string    `json:"involved_nodes,omitempty"` // other nodes whose failure would explain it
-	Router        string      `json:"router,omitempty"`         // the router or local routing daemon that it is about
-	Ports         []int       `json:"ports,omitempty"`          // the TCP ports that fail; of probes-filtered, those whose probes are dropped
+	AlarmFields
 
 	// LinkAlarms sets the remaining fields.
 	Severity string `json:"severity,omitempty"` // critical, warning or info
@@ -46,27 +45,40 @@ func (a *Alarm) describe() {
 	a.Advice = alarm.Plain(row.English.Advice)
 }
 
-// AlarmFields carries an alarm's fields in the event that records its beginning or end. See Alarm for their meanings.
+// AlarmFields are the facts of an alarm besides its code and subject. The alarm, its journal records and its notifications
+// all embed this type, so a new field is declared only here.
 type AlarmFields struct {
-	Cause         alarm.Cause `json:"cause,omitempty"`
-	AffectedNode  string      `json:"affected_node,omitempty"`
-	InvolvedNodes []string    `json:"involved_nodes,omitempty"`
-	Router        string      `json:"router,omitempty"`
+	Cause         alarm.Cause `json:"cause,omitempty"`          // which of the code's possible faults the evidence shows
+	AffectedNode  string      `json:"affected_node,omitempty"`  // the node that it is about, if it singles one out
+	InvolvedNodes []string    `json:"involved_nodes,omitempty"` // other nodes whose failure would explain it
+	Router        string      `json:"router,omitempty"`         // the router or local routing daemon that it is about
+	Ports         []int       `json:"ports,omitempty"`          // the TCP ports that fail; of probes-filtered, those whose probes are dropped
 }
 
-// Fields returns the fields that an event needs besides its own to restore the alarm.
-func (a *Alarm) Fields() *AlarmFields {
-	return &AlarmFields{Cause: a.Cause, AffectedNode: a.AffectedNode, InvolvedNodes: a.InvolvedNodes, Router: a.Router}
+// FieldTexts returns every field by its JSON name, for receivers that take only text. Spaces separate the items of a
+// list, and a field that is not set is empty.
+func (f AlarmFields) FieldTexts() map[string]string {
+	texts := map[string]string{}
+	for field, value := range reflect.ValueOf(f).Fields() {
+		var items []string
+		if value.Kind() == reflect.Slice {
+			for i := range value.Len() {
+				items = append(items, fmt.Sprint(value.Index(i)))
+			}
+		} else if !value.IsZero() {
+			items = append(items, fmt.Sprint(value))
+		}
+		name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
+		texts[name] = strings.Join(items, " ")
+	}
+	return texts
 }
 
 // AsAlarm returns the alarm that an event of the kind alarm records, with its severity and advice. Node and Since stay empty.
 func (e *Event) AsAlarm() Alarm {
 	a := Alarm{Code: e.Code, What: e.Subject, Service: e.Service, Detail: e.Detail, Drill: e.Drill}
-	if fields := e.Alarm; fields != nil {
-		a.Cause = fields.Cause
-		a.AffectedNode = fields.AffectedNode
-		a.InvolvedNodes = fields.InvolvedNodes
-		a.Router = fields.Router
+	if e.Alarm != nil {
+		a.AlarmFields = *e.Alarm
 	} else {
 		a.Upgrade()
 	}

@@ -47,6 +47,7 @@ func LinkAlarms(alarms []Alarm, self string) {
 	for i := range alarms {
 		causes[i] = f.cause(&alarms[i])
 	}
+	f.joinProxyFaults(causes)
 	for i := range alarms {
 		leader := i
 		for steps := 0; causes[leader] >= 0 && steps < len(alarms); steps++ {
@@ -56,6 +57,25 @@ func LinkAlarms(alarms []Alarm, self string) {
 		alarms[i].Follows = ""
 		if leader != i && causes[leader] < 0 {
 			alarms[i].Follows = alarms[leader].ID()
+		}
+	}
+}
+
+// joinProxyFaults makes one fault of the alarms that a dead HAProxy raises for each of its services. Of those that have no
+// other cause, the one of the first service by name leads, so that all nodes choose the same.
+func (f *causeFinder) joinProxyFaults(causes []int) {
+	byNode := map[string][]int{}
+	for _, i := range f.find(AlarmCannotServe, "") {
+		if a := &f.alarms[i]; a.Cause == alarm.CauseProxyDown && causes[i] < 0 && !a.Drill {
+			byNode[a.AffectedNode] = append(byNode[a.AffectedNode], i)
+		}
+	}
+	for _, members := range byNode {
+		leader := slices.MinFunc(members, func(i, j int) int { return cmp.Compare(f.alarms[i].Service, f.alarms[j].Service) })
+		for _, i := range members {
+			if i != leader {
+				causes[i] = leader
+			}
 		}
 	}
 }

@@ -17,13 +17,17 @@ type Event struct {
 	Who     string    `json:"who,omitempty"`   // the user who requested it
 	Drill   bool      `json:"drill,omitempty"` // caused by a drill, not by a fault
 
+	// Brief is Detail without its background, for reports that quote the event. Verdicts, routes and rollouts have it,
+	// unless a release before 0.8.0 has recorded them or passed them on.
+	Brief string `json:"brief,omitempty"`
+
 	ServiceState ServiceState `json:"service_state,omitempty"` // when an alarm of the service began or ended
 	Alarm        *AlarmFields `json:"alarm,omitempty"`         // of an alarm or a failover; nil if an older release recorded or passed it on
 
 	Shadow bool `json:"shadow,omitempty"` // in shadow mode: nothing was done
 
 	LastGood time.Time `json:"last_good,omitzero"` // the last good probe of a failed service, or the last heartbeat of a dead node
-	Onset    time.Time `json:"onset,omitzero"`     // when the service probably failed or recovered, or an alarm's fault began
+	Onset    time.Time `json:"onset,omitzero"`     // when the service probably failed or recovered, or a stall or an alarm's fault began
 }
 
 // What a node's service events say about its own path and service probes.
@@ -34,7 +38,7 @@ const (
 	ProbesFiltered   = "probes filtered"   // the loss did not concern clients
 )
 
-// StoodStill is what a daemon records after its process has not run for a while. The event's Detail is that duration.
+// StoodStill is what a daemon records after its process has not run for a while. Its Onset is when that began.
 const StoodStill = "stood still"
 
 // Held is a period during which a node announced a service.

@@ -26,7 +26,7 @@ func TestReleasedAlarmRecordsGetTheirFields(t *testing.T) {
 			t.Fatal(err)
 		}
 		got := e.AsAlarm()
-		if diff := cmp.Diff(&want, got.Fields()); diff != "" || got.Advice == "" {
+		if diff := cmp.Diff(&want, &got.AlarmFields); diff != "" || got.Advice == "" {
 			t.Errorf("%s: the advice is %q (-want +got):\n%s", record, got.Advice, diff)
 		}
 	}

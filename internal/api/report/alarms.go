@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"rhid/announce"
@@ -35,8 +34,10 @@ func (s *Snapshot) Raised() []control.Alarm {
 			out = append(out, s.blockedStandbyAlarms(r)...)
 		}
 	}
+	s.blameProxies(out)
 	s.blameRouters(out)
 	s.blameLostSites(out)
+	s.suspectRouterFilters(out)
 	for _, v := range s.VIPs {
 		out = append(out, vipAlarms(v, s.Now, s.keepalive(), s.Model.Config.Kernel.Spacing)...)
 	}
@@ -177,7 +178,7 @@ func (s *Snapshot) linkAlarms() []control.Alarm {
 	if w := s.Overload; w.State == checks.Down {
 		out = append(out, control.Alarm{
 			Code: control.AlarmOverloaded, What: s.Model.Self.Name, Since: w.Since,
-			Detail: strings.TrimSuffix("accepts no more services: "+w.Detail, ": "),
+			Detail: prose.Join(": ", "accepts no more services", w.Detail),
 		})
 	}
 	return out
@@ -233,7 +234,8 @@ func (s *Snapshot) clusterAlarms() []control.Alarm {
 		}
 		what := cmp.Or(p.Node, p.Address, s.Model.Config.Cluster.Name)
 		out = append(out, control.Alarm{
-			Code: string(p.Code), Cause: alarm.Cause(p.Cause), What: what, AffectedNode: p.Node, Since: p.Since, Detail: p.Evidence,
+			Code: string(p.Code), What: what, Since: p.Since, Detail: p.Evidence,
+			AlarmFields: control.AlarmFields{Cause: alarm.Cause(p.Cause), AffectedNode: p.Node},
 		})
 	}
 	if s.View.Certainty == cluster.Isolated {

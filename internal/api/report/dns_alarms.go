@@ -143,7 +143,10 @@ func (d *DNS) clientDataAlarms(now time.Time) []control.Alarm {
 	for _, peer := range slices.Sorted(maps.Keys(d.OtherClientData)) {
 		if since := d.OtherClientData[peer]; now.Sub(since) >= dnsClientsGrace {
 			detail := "its client data differs from this node's, so the two may give a client different answers"
-			alarms = append(alarms, control.Alarm{Code: control.AlarmDNSClientsDiffer, What: peer, AffectedNode: peer, Since: since, Detail: detail})
+			alarms = append(alarms, control.Alarm{
+				Code: control.AlarmDNSClientsDiffer, What: peer, Since: since, Detail: detail,
+				AlarmFields: control.AlarmFields{AffectedNode: peer},
+			})
 		}
 	}
 	return alarms

@@ -32,6 +32,6 @@ func BFDChanged(s bfd.Status, at time.Time) control.Event {
 func AlarmChanged(a control.Alarm, kind, what string, at time.Time) control.Event {
 	return control.Event{
 		Time: at, Kind: kind, Subject: a.What, Service: a.Service, What: what, Code: a.Code, Detail: a.Detail, Drill: a.Drill,
-		Alarm: a.Fields(),
+		Alarm: &a.AlarmFields,
 	}
 }

@@ -123,7 +123,8 @@ func FindForeignRoutes(m *model.Model, passes map[string]bool, vips, others map[
 	add := func(p netip.Prefix, st bgp.Sighting, code, format string, args ...any) {
 		router := m.RouterName(st.Neighbour)
 		out[ForeignRoute{p, st.Neighbour, m.OurAS(st.ASPath)}] = control.Alarm{
-			Code: code, What: p.String(), Router: router, Detail: "router " + router + " has " + fmt.Sprintf(format, args...),
+			Code: code, What: p.String(), Detail: "router " + router + " has " + fmt.Sprintf(format, args...),
+			AlarmFields: control.AlarmFields{Router: router},
 		}
 	}
 	for p, list := range vips {

@@ -53,7 +53,10 @@ func (f Forwarding) cause() alarm.Cause {
 func (s *Snapshot) forwardingAlarms() []control.Alarm {
 	var alarms []control.Alarm
 	raise := func(node string, cause alarm.Cause, since time.Time, detail string) {
-		a := control.Alarm{Code: control.AlarmForwarding, What: node, AffectedNode: node, Cause: cause, Since: since, Detail: detail}
+		a := control.Alarm{
+			Code: control.AlarmForwarding, What: node, Since: since, Detail: detail,
+			AlarmFields: control.AlarmFields{AffectedNode: node, Cause: cause},
+		}
 		if cause == alarm.CauseNotice { // a notice has an ID of its own, so that it does not hide a fault
 			a.What += control.ForwardingNotice
 		}

@@ -40,6 +40,21 @@ func stepDownCause(r *Service, state *cluster.ServiceState, all []delivery.Witne
 	return ""
 }
 
+// blameProxies names HAProxy as the cause, where a node cannot serve because its HAProxy does not answer.
+func (s *Snapshot) blameProxies(alarms []control.Alarm) {
+	for i := range alarms {
+		a := &alarms[i]
+		if a.Code != control.AlarmCannotServe {
+			continue
+		}
+		for n := range s.liveNodes {
+			if n.Name == a.AffectedNode && n.Service(a.Service).ProxyDown {
+				a.Cause = alarm.CauseProxyDown
+			}
+		}
+	}
+}
+
 // hostFaultOfOutage returns a node that has stepped down in the present outage for a fault in its host, and that fault.
 func (s *Snapshot) hostFaultOfOutage(r *Service) (node string, cause alarm.Cause) {
 	if r.SteppedDownSince.Before(r.Unreachable.Add(-timing.AlarmAfter)) {

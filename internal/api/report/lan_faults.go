@@ -1,8 +1,6 @@
 package report
 
 import (
-	"strings"
-
 	"rhid/cluster"
 	"rhid/internal/alarm"
 	"rhid/internal/api/control"
@@ -18,7 +16,7 @@ func (s *Snapshot) blameRouters(alarms []control.Alarm) {
 		for n := range s.liveNodes {
 			if fault := describeLANFault(n.Service(a.Service).LANFault, n.Site); fault != "" {
 				a.Cause = alarm.CauseRouters
-				a.Detail = fault + "; " + strings.TrimSuffix(a.Detail, routerFilterHint)
+				a.Detail = fault + "; " + a.Detail
 				break
 			}
 		}

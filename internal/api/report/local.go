@@ -60,6 +60,7 @@ func Locally(s *Snapshot, st *control.Status, events []control.Event) *Local {
 	}
 	for i := range out.Events {
 		out.Events[i].Detail = checks.Cut(out.Events[i].Detail, maxDetailBytes)
+		out.Events[i].Brief = checks.Cut(out.Events[i].Brief, maxDetailBytes)
 	}
 	out.Alarms = NodeAlarms(st.Alarms)
 	out.addChecks(s)

@@ -32,7 +32,10 @@ func describeLostSite(site string, dead []string) string {
 }
 
 func (s *Snapshot) deadNodeAlarm(n *cluster.NodeView) control.Alarm {
-	a := control.Alarm{Code: control.AlarmNodeDead, What: n.Name, AffectedNode: n.Name, Since: n.Since, Detail: "stopped responding"}
+	a := control.Alarm{
+		Code: control.AlarmNodeDead, What: n.Name, Since: n.Since, Detail: "stopped responding",
+		AlarmFields: control.AlarmFields{AffectedNode: n.Name},
+	}
 	if dead := s.lostWithSite(n.Site); dead != nil {
 		a.Cause = alarm.CauseSiteLost
 		a.InvolvedNodes = dead
@@ -58,7 +61,7 @@ func (s *Snapshot) blameLostSites(alarms []control.Alarm) {
 		if at >= 0 {
 			site := s.View.Nodes[at].Site
 			a.Cause = alarm.CauseSiteLost
-			a.Detail = describeLostSite(site, s.lostWithSite(site)) + "; " + strings.TrimSuffix(a.Detail, routerFilterHint)
+			a.Detail = describeLostSite(site, s.lostWithSite(site)) + "; " + a.Detail
 		}
 	}
 }

@@ -55,7 +55,7 @@ func (s *Snapshot) neighbourAlarms() []control.Alarm {
 	var out []control.Alarm
 	add := func(code, name string, since time.Time, why string) {
 		if s.Now.Sub(since) >= AlarmAfter {
-			out = append(out, control.Alarm{Code: code, What: name, Router: name, Since: since, Detail: why})
+			out = append(out, control.Alarm{Code: code, What: name, Since: since, Detail: why, AlarmFields: control.AlarmFields{Router: name}})
 		}
 	}
 	for _, c := range s.neighbours() {
@@ -101,7 +101,8 @@ func (s *Snapshot) routingDaemonAlarms() (out []control.Alarm) {
 		}
 		if s.Now.Sub(a.Since) >= AlarmAfter {
 			out = append(out, control.Alarm{
-				Code: control.AlarmNeighbourDown, What: a.Name, Router: a.Name, Since: a.Since, Detail: why, Cause: cause,
+				Code: control.AlarmNeighbourDown, What: a.Name, Since: a.Since, Detail: why,
+				AlarmFields: control.AlarmFields{Router: a.Name, Cause: cause},
 			})
 		}
 	}
@@ -115,6 +116,9 @@ func floodAlarm(m *model.Model, n bgp.NeighbourStatus) []control.Alarm {
 	if i < 0 || n.State != Established || others <= m.Routers[i].Conf.WarnPrefixes {
 		return nil
 	}
-	return []control.Alarm{{Code: control.AlarmNeighbourFlood, What: n.Name, Router: n.Name, Since: n.Since, Detail: fmt.Sprintf(
-		"it has sent about %d prefixes that are not VIPs; it should send VIPs only", others)}}
+	return []control.Alarm{{
+		Code: control.AlarmNeighbourFlood, What: n.Name, Since: n.Since, Detail: fmt.Sprintf(
+			"it has sent about %d prefixes that are not VIPs; it should send VIPs only", others),
+		AlarmFields: control.AlarmFields{Router: n.Name},
+	}}
 }

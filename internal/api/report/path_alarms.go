@@ -167,9 +167,8 @@ func isUnreachable(p cluster.Path) bool { return p.Unreachable && !p.SoleObserve
 func (s *Snapshot) unreachableAlarms(r *Service, evidence []control.Evidence) []control.Alarm {
 	alarms := s.probeAlarm(r, control.AlarmUnreachable, r.Unreachable, "announced, but probes get no answer: ", isUnreachable)
 	cutOff := slices.IndexFunc(evidence, func(e control.Evidence) bool { return e.Basis == control.BasisNothingArrives })
-	isLostNow := alarms != nil
 	switch {
-	case isLostNow:
+	case alarms != nil: // The probes are lost now.
 	case cutOff >= 0:
 		e := &evidence[cutOff]
 		a := r.Alarm(control.AlarmUnreachable, cmp.Or(r.Unreachable, r.ClientsSince), fmt.Sprintf("%s: %s", e.VIP, describe(e)))
@@ -189,8 +188,6 @@ func (s *Snapshot) unreachableAlarms(r *Service, evidence []control.Evidence) []
 		alarms[0].Detail += "; " + describeHostFault(node, hostFault)
 	case s.failsOnlyAtPorts(r):
 		alarms[0].Cause = alarm.CausePortsLost
-	case isLostNow:
-		alarms[0].Detail += routerFilterHint
 	}
 	return alarms
 }
@@ -203,7 +200,15 @@ func describeHostFault(node string, cause alarm.Cause) string {
 	return node + " has a listener, but its firewall or a rate limit drops new connections"
 }
 
-const routerFilterHint = "; if the routers have no route to it, their filter may lack it: compare it with rhid config router"
+// suspectRouterFilters adds a hint to each loss of probes for which no cause has been found.
+func (s *Snapshot) suspectRouterFilters(alarms []control.Alarm) {
+	for i := range alarms {
+		a := &alarms[i]
+		if a.Code == control.AlarmUnreachable && a.Cause == "" && s.probeAlarm(s.serviceOf(a), a.Code, a.Since, "", isUnreachable) != nil {
+			a.Detail += "; if the routers have no route to it, their filter may lack it: compare it with rhid config router"
+		}
+	}
+}
 
 // nothingArrives reports that some node sees neither probes nor clients arrive at a port.
 func (s *Snapshot) nothingArrives(r *Service) bool {

@@ -33,12 +33,14 @@ func Reached(vips []announce.VIPStatus, target string) (announced, gone bool) {
 
 // RoutesChanged returns the event for a service's routes being announced or withdrawn.
 func RoutesChanged(service, target, what string, vips []announce.VIPStatus, at time.Time) control.Event {
-	detail := "withdrawn everywhere"
+	const nowhere = "withdrawn everywhere"
+	event := routeEvent(service, " "+target, what, "", nowhere, at)
 	if len(vips) > 0 {
 		st, _ := statusIn(&vips[0], target)
-		detail = summariseVIPs(vips) + ": " + cmp.Or(status.Places(st.Places), detail)
+		event.Brief = summariseVIPs(vips)
+		event.Detail = event.Brief + ": " + cmp.Or(status.Places(st.Places), nowhere)
 	}
-	return routeEvent(service, " "+target, what, "", detail, at)
+	return event
 }
 
 func routeEvent(service, where, what, code, detail string, at time.Time) control.Event {

@@ -47,6 +47,7 @@ func (s *Snapshot) stallAlarms() []control.Alarm {
 		detail = fmt.Sprintf("the host has stalled %d times: rhid got no CPU time for up to %s", s.Stalls.count, longest)
 	}
 	return []control.Alarm{{
-		Code: control.AlarmOverloaded, Cause: alarm.CauseStalled, What: "cpu", Since: s.Stalls.began, Detail: detail,
+		Code: control.AlarmOverloaded, What: "cpu", Since: s.Stalls.began, Detail: detail,
+		AlarmFields: control.AlarmFields{Cause: alarm.CauseStalled},
 	}}
 }

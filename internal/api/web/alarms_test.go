@@ -15,7 +15,10 @@ func TestEachAlarmComesWithTheAdviceForItsCause(t *testing.T) {
 		var english, chinese []string
 		for _, cause := range []alarm.Cause{alarm.CauseOutputChain, alarm.CauseOldPeer} {
 			for _, name := range services {
-				v.Status.Alarms = append(v.Status.Alarms, control.Alarm{Code: control.AlarmForwarding, What: name + string(cause), Cause: cause})
+				v.Status.Alarms = append(v.Status.Alarms, control.Alarm{
+					Code: control.AlarmForwarding, What: name + string(cause),
+					AlarmFields: control.AlarmFields{Cause: cause},
+				})
 			}
 			row := alarm.Lookup(control.AlarmForwarding).For(cause)
 			english = append(english, "What to do:</b> "+html.EscapeString(alarm.Plain(row.English.Advice)))
@@ -44,7 +47,10 @@ func TestSameAlarmOnSeveralNodesIsOneLine(t *testing.T) {
 
 func TestDeadApplicationDoesNotReadAsARoutingFault(t *testing.T) {
 	v := viewOf(control.Service{State: control.StateDown})
-	v.Status.Alarms = []control.Alarm{{Code: control.AlarmNoHolder, What: "atm", Service: "atm", Cause: alarm.CauseChecksFail}}
+	v.Status.Alarms = []control.Alarm{{
+		Code: control.AlarmNoHolder, What: "atm", Service: "atm",
+		AlarmFields: control.AlarmFields{Cause: alarm.CauseChecksFail},
+	}}
 	v.groupAlarms()
 	wantOnPage(t, "en", v, `<b class="badge">The service fails on every node</b>`)
 	wantOnPage(t, "zh", v, `<b class="badge">`+v.Status.Alarms[0].Row().Chinese.Title+"</b>")

@@ -133,8 +133,7 @@ func (l *eventLog) takeDaemonEvent(e control.Event) {
 		delete(l.announcing, e.Node)
 	case "rolled-out", "rollout-undone":
 		l.retract(happening{kind: e.Kind, what: "reloaded"}, e, sameChange)
-		// The detail begins with the configuration's hash, and then names the operator and the reason.
-		e.Detail = e.Detail[max(0, strings.Index(e.Detail, "by "+e.Who)):]
+		e.Detail = cmp.Or(e.Brief, e.Detail) // It names the operator and the reason, without the configuration's hash.
 		l.merge(e, sameChange)
 	case "reloaded", "reload-refused", "confirmed", "rolled-back", "rotated", "rotation failed", "added here", "new key trusted":
 		e.Detail = "" // it has hashes, or a diff

@@ -11,18 +11,18 @@ import (
 	"rhid/internal/api/control"
 )
 
-// parseEvents reads one event from each line: time|node|kind|subject|what|code|detail. A failover is from the node a.
+// parseEvents reads one event from each line: time|node|kind|subject|what|code|detail|brief. A failover is from the node a.
 func parseEvents(t *testing.T, lines string) (events []control.Event) {
 	t.Helper()
 	for line := range strings.Lines(strings.TrimSpace(lines)) {
-		field := strings.Split(strings.TrimSpace(line)+"||", "|")
+		field := strings.Split(strings.TrimSpace(line)+"|||", "|")
 		after, err := time.ParseDuration(field[0])
 		if err != nil {
 			t.Fatal(err)
 		}
 		events = append(events, control.Event{
 			Time: time.Unix(0, 0).Add(after), Node: field[1], Kind: field[2], Subject: field[3], What: field[4], Code: field[5],
-			Detail: field[6], Who: "li", Alarm: &control.AlarmFields{AffectedNode: "a"},
+			Detail: field[6], Brief: field[7], Who: "li", Alarm: &control.AlarmFields{AffectedNode: "a"},
 		})
 	}
 	return events
@@ -79,8 +79,8 @@ func TestRolloutIsOneEventLineWithoutHashOrDiff(t *testing.T) {
 	wantEventLines(t, `
 		0s|a|daemon|a|reloaded||0a1b2c: fall 3 to 4
 		20s|b|daemon|b|reloaded||0a1b2c: fall 3 to 4
-		30s|a|daemon|a|rolled-out||0a1b2c, revision 2, by li: CHG2
-		31s|b|daemon|b|rolled-out||0a1b2c, revision 2, by li: CHG2
+		30s|a|daemon|a|rolled-out||0a1b2c, revision 2, by li: CHG2|by li: CHG2
+		31s|b|daemon|b|rolled-out||0a1b2c, revision 2, by li: CHG2|by li: CHG2
 		50s|b|daemon|b|reloaded||3d4e5f: fall 4 to 5`,
 		"The configuration was reloaded on b", "A rollout changed the configuration of a, b by li: CHG2")
 }
@@ -96,4 +96,16 @@ func TestEventsAreSentences(t *testing.T) {
 		wantOnPage(t, "en", v, "<p>"+html.EscapeString(tt.english)+" <")
 		wantOnPage(t, "zh", v, "<p>"+html.EscapeString(tt.chinese)+" <")
 	}
+}
+
+func TestRewordingKeepsTheFactsOfAnEventLine(t *testing.T) {
+	wantEventLines(t, `
+		0s|a|daemon|a|rolled-out||by li, who has installed 0a1b2c for CHG2|li's change CHG2
+		1s|b|daemon|b|rolled-out||3d4e5f is here; it was installed by li|li's change CHG2
+		9s|b|failover|atm|taken over|check-down|b has it now; from c to d`,
+		"atm failed over to b from a: its health check failed", "A rollout changed the configuration of a, b li's change CHG2")
+}
+
+func TestRolloutOfAnOlderReleaseIsShownWhole(t *testing.T) {
+	wantEventLines(t, "0s|a|daemon|a|rolled-out||0a1b2c by li: CHG2", "A rollout changed the configuration of a 0a1b2c by li: CHG2")
 }

@@ -229,8 +229,8 @@ func TestOutageExportsItsAdviceOnce(t *testing.T) {
 	snap := busy(t, 1)
 	snap.Alarms = []control.Alarm{
 		{Code: control.AlarmUnreachable, What: "s0", Service: "s0"},
-		{Code: control.AlarmClientsFailing, What: "s0@lb-1", Service: "s0", Cause: "every-firewall"},
-		{Code: control.AlarmClientsFailing, What: "s0@lb-2", Service: "s0", Cause: "every-firewall"},
+		{Code: control.AlarmClientsFailing, What: "s0@lb-1", Service: "s0", AlarmFields: control.AlarmFields{Cause: "every-firewall"}},
+		{Code: control.AlarmClientsFailing, What: "s0@lb-2", Service: "s0", AlarmFields: control.AlarmFields{Cause: "every-firewall"}},
 	}
 	_, text := scrape(t, staticSource{snap: snap})
 	series := regexp.MustCompile(`(?m)^rhid_outage_advice_info.*`).FindAllString(text, -1)

@@ -20,8 +20,8 @@ func everyAlarm() (all []control.Alarm) {
 		for _, variant := range append([]alarm.Variant{{}}, row.Variants...) {
 			for _, node := range []string{"lb-1", "lb-2"} {
 				all = append(all, control.Alarm{
-					Code: row.Code, Cause: variant.Cause, What: "s0@" + node + string(variant.Cause), Service: "s0", AffectedNode: node,
-					Router: "tor", Detail: row.English.Meaning,
+					Code: row.Code, What: "s0@" + node + string(variant.Cause), Service: "s0", Detail: row.English.Meaning,
+					AlarmFields: control.AlarmFields{Cause: variant.Cause, AffectedNode: node, Router: "tor"},
 				})
 			}
 		}

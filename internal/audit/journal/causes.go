@@ -37,7 +37,7 @@ func (c *cause) isHearsay() bool { return c.unheard != nil && c.unheard.To.After
 func causeOf(r *Record) (c cause, isFault bool) {
 	code := services.Code(r.Code)
 	c = cause{at: r.Time, node: r.Node, code: code}
-	evidence, _, _ := strings.Cut(r.Detail, "; ") // the rest is about the election
+	evidence := r.finding()
 	switch fault := describeFault(code, r.Node); {
 	case code == services.CodeDrained:
 		c.node = ""

@@ -77,11 +77,11 @@ func (s *sighting) endBeforeStall() time.Time {
 	return later(s.From, stalls[len(stalls)-1].From)
 }
 
-// trackStall applies the record that a daemon writes when it runs again. Its detail is the length of the stall.
+// trackStall applies the record that a daemon writes when it runs again.
 func (n *run) trackStall(r *Record) {
-	if length, err := time.ParseDuration(r.Detail); err == nil {
+	if start, known := r.stallStart(); known {
 		last := max(0, len(n.stalls)-1)
-		n.stalls = append(n.stalls[:last], union(n.stalls[last:], []Period{{From: r.Time.Add(-length), To: r.Time}})...)
+		n.stalls = append(n.stalls[:last], union(n.stalls[last:], []Period{{From: start, To: r.Time}})...)
 	}
 }
 

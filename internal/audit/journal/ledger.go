@@ -72,9 +72,9 @@ func (l *ledger) take(r *Record) {
 	case r.Kind == "daemon" && r.What == control.StoodStill:
 		own.trackStall(r)
 	case r.Kind == "node" && r.What == "dead":
-		l.noteAbsence(cause{at: r.Time, node: r.Subject, text: r.Subject + " " + r.Detail, unheard: l.running[r.Subject]})
+		l.noteAbsence(cause{at: r.Time, node: r.Subject, text: r.Subject + " stopped responding", unheard: l.running[r.Subject]})
 	case r.Kind == "node" && r.What == "left":
-		l.noteAbsence(cause{at: r.Time, node: r.Subject, text: r.Subject + " " + r.Detail})
+		l.noteAbsence(cause{at: r.Time, node: r.Subject, text: r.Subject + " left gracefully"})
 	case r.Kind == control.EventDrill && (r.What == control.DrillCompleted || r.What == control.DrillAborted):
 		for _, s := range l.services {
 			s.handovers.endDrill(r.Time)

@@ -3,7 +3,6 @@ package journal
 import (
 	"cmp"
 	"slices"
-	"strings"
 	"time"
 
 	"rhid/services"
@@ -116,8 +115,7 @@ func (l *ledger) faultBehind(move Move, r *Record) (fault cause, found bool) {
 	case services.CodeDrained, services.CodeStopping, services.CodeMaintenance, services.CodeNotInOrder:
 		return cause{}, false
 	case services.CodeDegraded, services.CodeOverloaded:
-		evidence, _, _ := strings.Cut(r.Detail, "; ")
-		return cause{at: move.Time, text: evidence}, true
+		return cause{at: move.Time, text: r.finding()}, true
 	default:
 	}
 	faults := l.service(r.Service).faults
@@ -143,8 +141,7 @@ func (l *ledger) faultBehind(move Move, r *Record) (fault cause, found bool) {
 func (h *handovers) plannedReason(move Move, r *Record, reloaded time.Time) string {
 	switch {
 	case r.Code != string(services.CodeBetterNode):
-		evidence, _, _ := strings.Cut(r.Detail, "; ")
-		return evidence
+		return r.finding()
 	case h.takeDrillReturn(move):
 		return "return at the end of a drill"
 	case slices.Contains(move.To, h.pinned):

@@ -22,7 +22,7 @@ func (n *Notifier) followCause(a *trackedAlarm) {
 			best = report
 		}
 	}
-	if best == nil || string(best.Alarm.Cause) == a.Cause {
+	if best == nil || best.Alarm.Cause == a.Cause {
 		return
 	}
 	began := a.Began
@@ -43,7 +43,7 @@ func isBetterReport(report, other *control.Event) bool {
 
 // hasNewAdvice reports whether the receiver was last given other advice than applies now.
 func (a *trackedAlarm) hasNewAdvice() bool {
-	if alarm.Cause(a.Cause) == a.notifiedCause {
+	if a.Cause == a.notifiedCause {
 		return false
 	}
 	return alarm.Plain(alarm.Lookup(a.Name).For(a.notifiedCause).English.Advice) != a.Advice

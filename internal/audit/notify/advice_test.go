@@ -157,7 +157,7 @@ func TestNodeWithoutEvidenceDoesNotReplaceTheCause(t *testing.T) {
 			What: stateFiring, Alarm: fields,
 		})
 	}
-	if got := n.pendingAlarms(time.Now()); len(got) != 1 || got[0].Cause != string(alarm.CauseHostFirewall) || got[0].Began.Unix() != 0 {
+	if got := n.pendingAlarms(time.Now()); len(got) != 1 || got[0].Cause != alarm.CauseHostFirewall || got[0].Began.Unix() != 0 {
 		t.Errorf("got %+v, want one alert with the firewall as its cause, since the first report", got)
 	}
 }

@@ -251,7 +251,7 @@ func (n *Notifier) recordNotified(a *Alert) {
 	} else if repeated := (a.State == stateFiring) == n.notified[a.ID]; repeated {
 		return
 	}
-	tracked.notifiedCause = alarm.Cause(a.Cause)
+	tracked.notifiedCause = a.Cause
 	n.setNotified(a.ID, a.State, time.Now())
 	n.Journal.Add(control.Event{
 		Time: time.Now(), Kind: "notice", Subject: n.conf.Name, Service: a.Service, What: a.State, Code: a.Name, Detail: a.ID,

@@ -35,11 +35,10 @@ type Alert struct {
 	ServiceState      control.ServiceState `json:"service_state,omitempty"`        // when the alarm began, or its cause changed
 	ServiceStateAtEnd control.ServiceState `json:"service_state_at_end,omitempty"` // when the alarm ended
 
-	Cause        string `json:"cause,omitempty"`         // which of the alarm's possible faults the evidence shows
-	AffectedNode string `json:"affected_node,omitempty"` // the node that the alarm is about, if it singles one out
-	Router       string `json:"router,omitempty"`        // the router that the alarm is about
-	Advice       string `json:"advice,omitempty"`        // what to do about the alarm
-	Updated      bool   `json:"updated,omitempty"`       // the alarm was sent before, and new evidence has changed its advice
+	control.AlarmFields
+
+	Advice  string `json:"advice,omitempty"`  // what to do about the alarm
+	Updated bool   `json:"updated,omitempty"` // the alarm was sent before, and new evidence has changed its advice
 
 	ServiceDescription string `json:"service_description,omitempty"`
 	NodeDescription    string `json:"node_description,omitempty"`
@@ -165,7 +164,7 @@ func (n *Notifier) newAlert(e *control.Event) Alert {
 		a.Severity = "warning"
 		a.Ends = e.Time.Add(failoverLifetime)
 		if e.Alarm != nil {
-			a.AffectedNode = e.Alarm.AffectedNode
+			a.AlarmFields = *e.Alarm
 		}
 	}
 	n.describe(&a)
@@ -177,9 +176,7 @@ func (a *Alert) setAlarm(e *control.Event) {
 	raised := e.AsAlarm()
 	a.Name = raised.Code
 	a.Severity = raised.Severity
-	a.Cause = string(raised.Cause)
-	a.AffectedNode = raised.AffectedNode
-	a.Router = raised.Router
+	a.AlarmFields = raised.AlarmFields
 	a.Advice = raised.Advice
 	switch {
 	case raised.Code == control.AlarmCannotServe: // the receivers of the affected node's site get it, whichever node raises it

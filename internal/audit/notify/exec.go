@@ -33,8 +33,10 @@ func (n *Notifier) runCommand(ctx context.Context, a *Alert, args ...string) err
 		"RHID_ID=" + a.ID, "RHID_NAME=" + a.Name, "RHID_SUBJECT=" + a.Subject, "RHID_SERVICE=" + a.Service,
 		"RHID_HOST=" + a.Host, "RHID_SEVERITY=" + a.Severity, "RHID_STATE=" + a.State, "RHID_DETAIL=" + a.Detail,
 		"RHID_BEGAN=" + a.Began.Format(time.RFC3339), "RHID_CLUSTER=" + n.Cluster, "RHID_DESCRIPTION=" + a.Description(),
-		"RHID_CAUSE=" + a.Cause, "RHID_AFFECTED_NODE=" + a.AffectedNode, "RHID_ROUTER=" + a.Router, "RHID_ADVICE=" + a.Advice,
-		"RHID_SERVICE_STATE=" + string(a.currentState()), "RHID_TEXT=" + limited.Text(),
+		"RHID_ADVICE=" + a.Advice, "RHID_SERVICE_STATE=" + string(a.currentState()), "RHID_TEXT=" + limited.Text(),
+	}
+	for name, text := range a.FieldTexts() {
+		env = append(env, "RHID_"+strings.ToUpper(name)+"="+text)
 	}
 	if a.Updated {
 		env = append(env, "RHID_UPDATED=true")

@@ -30,8 +30,8 @@ func (n *Notifier) trackFailover(e *control.Event) {
 // isCausedBy reports whether an alarm names the fault for which this failover has left a node.
 func (a *Alert) isCausedBy(fault *trackedAlarm) bool {
 	sameNode := cmp.Or(fault.AffectedNode, fault.Host) == a.AffectedNode
-	sameSite := alarm.Cause(fault.Cause) == alarm.CauseSiteLost && slices.Contains(fault.event.Alarm.InvolvedNodes, a.AffectedNode)
-	sameService := fault.Service == "" || fault.Service == a.Service
+	sameSite := fault.Cause == alarm.CauseSiteLost && slices.Contains(fault.InvolvedNodes, a.AffectedNode)
+	sameService := fault.Service == "" || fault.Service == a.Service || fault.Cause == alarm.CauseProxyDown
 	sameTime := a.Began.Sub(fault.Began).Abs() <= sameFaultTime
 	return alarm.CausesFailover(fault.Name) && (sameNode || sameSite) && sameService && sameTime && a.Drill == fault.Drill
 }

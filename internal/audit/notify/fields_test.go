@@ -1,6 +1,10 @@
 package notify
 
 import (
+	"encoding/json"
+	"fmt"
+	"reflect"
+	"strings"
 	"testing"
 	"time"
 
@@ -47,5 +51,65 @@ func TestDeadNodeExplainsOnlyTheShortageThatInvolvesIt(t *testing.T) {
 		if diff := cmp.Diff(want, n.leadingAlarms()); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", name, diff)
 		}
+	}
+}
+
+// everyField returns AlarmFields in which each field has a value of its own, and those values by their JSON names.
+func everyField(t *testing.T) (fields control.AlarmFields, texts map[string]string) {
+	t.Helper()
+	texts = map[string]string{}
+	for field, value := range reflect.ValueOf(&fields).Elem().Fields() {
+		if value.Kind() == reflect.Slice {
+			value.Set(reflect.MakeSlice(field.Type, 1, 1))
+			value = value.Index(0)
+		}
+		switch {
+		case value.Kind() == reflect.String:
+			value.SetString("some" + field.Name)
+		case value.CanInt():
+			value.SetInt(int64(8000 + field.Index[0]))
+		default:
+			t.Fatalf("give %s a value here", field.Name)
+		}
+		name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
+		texts[name] = fmt.Sprint(value)
+	}
+	return fields, texts
+}
+
+func TestEveryFieldOfAnAlarmReachesTheReceivers(t *testing.T) {
+	fields, texts := everyField(t)
+	var script, values []string
+	for name, text := range texts {
+		script = append(script, "$RHID_"+strings.ToUpper(name))
+		values = append(values, text)
+	}
+	hook, wantOutput := shellHook(t, "echo "+strings.Join(script, " "))
+	n := newNotifier(config.Notify{Exec: hook})
+	event := control.Event{Time: time.Now(), Kind: "alarm", Code: control.AlarmForwarding, Subject: "b", What: stateFiring, Alarm: &fields}
+	n.Journal.Add(event)
+	n.step(t)
+	wantOutput(strings.Join(values, " ") + "\n")
+
+	render := func(format string, into any) {
+		request, err := buildRequest(t.Context(), &config.Webhook{URL: "http://127.0.0.1", Format: format},
+			Message{Alerts: []Alert{n.newAlert(&event)}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := json.NewDecoder(request.Body).Decode(into); err != nil {
+			t.Fatal(err)
+		}
+	}
+	var body struct{ Alerts []control.AlarmFields }
+	render("json", &body)
+	if diff := cmp.Diff([]control.AlarmFields{fields}, body.Alerts); diff != "" {
+		t.Errorf("json (-want +got):\n%s", diff)
+	}
+	var alerts []struct{ Annotations map[string]string }
+	render("alertmanager", &alerts)
+	delete(alerts[0].Annotations, "summary")
+	if diff := cmp.Diff(texts, alerts[0].Annotations); diff != "" {
+		t.Errorf("alertmanager (-want +got):\n%s", diff)
 	}
 }

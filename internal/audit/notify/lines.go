@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 
-	"rhid/internal/alarm"
 	"rhid/internal/api/control"
 )
 
@@ -45,7 +44,7 @@ func groupAlarms(alerts []Alert, indexes []int) (lines []line) {
 		a := &alerts[index]
 		alarms[i] = control.Alarm{
 			Code: a.Name, What: a.Subject, Service: a.Service, Node: a.Host, Since: a.Began, Detail: a.Detail,
-			Cause: alarm.Cause(a.Cause), AffectedNode: a.AffectedNode, Router: a.Router,
+			AlarmFields: a.AlarmFields,
 		}
 		indexOf[alarms[i].ID()] = index
 	}

@@ -143,7 +143,7 @@ func (a *trackedAlarm) withAdviceOf(leader *trackedAlarm) *trackedAlarm {
 }
 
 func (a *Alert) isOutageOfLostSite() bool {
-	return a.Severity == control.Critical && alarm.Cause(a.Cause) == alarm.CauseSiteLost
+	return a.Severity == control.Critical && a.Cause == alarm.CauseSiteLost
 }
 
 // withOnePageForLostSite keeps one of the new pages that a lost site has caused, and names the services of the others in it.

@@ -27,7 +27,10 @@ func TestAlarmIsJournalledAgainWhenItsCauseChanges(t *testing.T) {
 		w.snapshot = func(context.Context, []report.Service) (*report.Snapshot, error) {
 			s := &report.Snapshot{Now: time.Now(), Model: &model.Model{Config: &config.Config{}}}
 			if len(causes) > 0 {
-				s.Alarms = []control.Alarm{{Code: control.AlarmClientsFailing, What: "atm@a", Since: began, Cause: causes[0]}}
+				s.Alarms = []control.Alarm{{
+					Code: control.AlarmClientsFailing, What: "atm@a", Since: began,
+					AlarmFields: control.AlarmFields{Cause: causes[0]},
+				}}
 				causes = causes[1:]
 			}
 			return s, nil

@@ -8,20 +8,25 @@ import (
 	"rhid/announce"
 	"rhid/announce/bgp"
 	"rhid/checks"
+	"rhid/services"
 )
 
-// Changes describes how a reload from m to next affects sessions, checks and VIPs, one line each. It
+// Changes describes how a reload from m to next affects sessions, checks and VIPs. It
 // excludes the moves that the election makes.
-func (m *Model) Changes(next *Model) []string {
-	var out []string
-	add := func(format string, args ...any) { out = append(out, fmt.Sprintf(format, args...)) }
+func (m *Model) Changes(next *Model) []services.Change {
+	var out []services.Change
+	add := func(kind services.ChangeKind, name, effect string) {
+		out = append(out, services.Change{Kind: kind, Name: name, Effect: effect})
+	}
 	compare(m.neighbours(), next.neighbours(), func(n bgp.Neighbour) string { return n.Address.String() }, bgp.Neighbour.SameSession,
-		func(n bgp.Neighbour, what string) { add("BGP session with %s (%s) %s", n.Name, n.Address, what) })
+		func(n bgp.Neighbour, what string) {
+			add(services.ChangeSession, fmt.Sprintf("%s (%s)", n.Name, n.Address), what)
+		})
 	compare(m.Specs, next.Specs, func(s checks.Spec) string { return s.ID }, sameCheck,
-		func(s checks.Spec, what string) { add("check %s %s", s.ID, what) })
+		func(s checks.Spec, what string) { add(services.ChangeCheck, s.ID, what) })
 	sameVIP := func(a, b *announce.VIP) bool { return reflect.DeepEqual(a, b) }
 	compare(m.vipsOf(m), next.vipsOf(m), func(v *announce.VIP) string { return v.Prefix.String() }, sameVIP,
-		func(v *announce.VIP, what string) { add("VIP %s of %s %s", v.Prefix, v.Service, what) })
+		func(v *announce.VIP, what string) { add(services.ChangeVIP, v.Prefix.String()+" of "+v.Service, what) })
 	return out
 }
 

@@ -44,7 +44,11 @@ services:
 		{"check: {type: tcp}}\n  - {name: pos", "check: {type: tcp, fall: 5}, metric: {base: 7}}\n  - {name: pos",
 			[]string{"check atm@10.9.1.1:1 changes", "check atm@10.9.1.2:1 changes", "VIP 10.255.0.10/32 of atm changes"}},
 	} {
-		if diff := cmp.Diff(tt.want, build(file).Changes(build(strings.Replace(file, tt.old, tt.now, 1)))); diff != "" {
+		var got []string
+		for _, change := range build(file).Changes(build(strings.Replace(file, tt.old, tt.now, 1))) {
+			got = append(got, change.String())
+		}
+		if diff := cmp.Diff(tt.want, got); diff != "" {
 			t.Errorf("%q to %q (-want +got):\n%s", tt.old, tt.now, diff)
 		}
 	}

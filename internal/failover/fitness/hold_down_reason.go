@@ -83,6 +83,7 @@ func (s *Service) explainHoldDown(state *services.State) {
 		s.holdDownReason = 0
 	}
 	if event, _ := s.holdDownReason.describe(); event != "" {
+		state.Brief = state.Briefly() + ", because " + event
 		state.Evidence += ", because " + event
 	}
 }

@@ -131,6 +131,7 @@ func (t *transition) explain(a *Action) {
 			a.Reason.Evidence = "path probes reach the successor; waiting for drain_time"
 		}
 	case Guarded, BackupGuarded:
+		a.Reason.Brief = a.Reason.Briefly()
 		a.Reason.Evidence = "guarded withdrawal: announces again if path probes reach no other node; " + a.Reason.Evidence
 	case Blocked:
 		a.Reason = services.Reason{Code: services.CodeHandoverBlocked, Evidence: t.cause}

@@ -37,6 +37,8 @@ type check struct {
 	lastGood time.Time     // the last successful probe before that event
 	onset    time.Time     // when its target probably changed
 	timedOut bool          // the probe of the last event got no answer
+	proxy    bool          // it asks this host's HAProxy on its socket
+	noAnswer bool          // the probe of the last event was refused, or found nobody to answer it
 	period   time.Duration // the longest time between two results while it is falling
 }
 
@@ -53,7 +55,7 @@ func (c *Checks) Configure() {
 	c.byID = make(map[string]*check, len(m.Specs))
 	for i := range m.Specs {
 		spec := &m.Specs[i]
-		current := &check{name: m.Specs[i].Name}
+		current := &check{name: spec.Name, proxy: spec.Type == "haproxy" && spec.Target == ""}
 		current.period = spec.Timing.FastInterval + spec.Timing.Jitter + spec.Timing.Timeout
 		if old := oldChecks[spec.ID]; old != nil {
 			current.Check = old.Check
@@ -61,6 +63,7 @@ func (c *Checks) Configure() {
 			current.lastGood = old.lastGood
 			current.onset = old.onset
 			current.timedOut = old.timedOut
+			current.noAnswer = old.noAnswer
 		} else if spec.Passive { // a passive check sends no event until it has seen traffic
 			current.Check = status.Check{State: checks.Abstains, Detail: "no evidence yet"}
 		}
@@ -98,6 +101,7 @@ func (c *Checks) Apply(event checks.Event) []string {
 	current.lastGood = event.LastGood
 	current.onset = event.Onset
 	current.timedOut = event.Result.Cause == checks.CauseTimeout
+	current.noAnswer = current.timedOut || event.Result.Cause == checks.CauseRefused || event.Result.Cause == checks.CauseNetwork
 	return current.users
 }
 

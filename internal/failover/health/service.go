@@ -135,6 +135,15 @@ func (s *Service) IsFull() bool {
 	return slices.ContainsFunc(s.view.Model.Members, func(id string) bool { return s.checks.byID[id].Full })
 }
 
+// IsProxyDown reports that the service is down because this host's HAProxy does not answer its health check.
+func (s *Service) IsProxyDown() bool {
+	findsNoProxy := func(id string) bool {
+		c := s.checks.byID[id]
+		return c.proxy && c.State == checks.Down && c.noAnswer
+	}
+	return s.Outcome.State == checks.Down && slices.ContainsFunc(s.view.Model.Members, findsNoProxy)
+}
+
 // MayHang reports that no health check which finds the server full can rule out that it hangs instead.
 func (s *Service) MayHang() bool {
 	worksWhileFull := func(id string) bool { return s.checks.byID[id].Full && !s.checks.byID[id].MayHang }

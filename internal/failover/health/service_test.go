@@ -40,3 +40,23 @@ func TestHealthOf(t *testing.T) {
 		}
 	}
 }
+
+func TestProxyIsDownOnlyIfItDoesNotAnswer(t *testing.T) {
+	const haproxy = "check: {type: haproxy, socket: /run/haproxy-rhid.sock, backend: atm}"
+	for _, tt := range []struct {
+		check string
+		cause checks.Cause
+		want  bool
+	}{
+		{haproxy, checks.CauseRefused, true},
+		{haproxy, checks.CauseTimeout, true},
+		{haproxy, checks.CauseAnswer, false}, // It says that its servers are down.
+		{oneCheck, checks.CauseRefused, false},
+		{`check: {type: haproxy, address: "10.9.0.1:8404", backend: atm}`, checks.CauseRefused, false},
+	} {
+		f := newFixture(t, tt.check, "")
+		f.apply(f.v.Model.Members[0], checks.Event{State: checks.Down, Result: checks.Result{Cause: tt.cause}})
+		f.Update()
+		expect(t, tt.check+", "+string(tt.cause), f.IsProxyDown(), tt.want)
+	}
+}

@@ -34,7 +34,7 @@ func Checked(e checks.Event) control.Event {
 func Decided(d services.Decision, at time.Time) control.Event {
 	return control.Event{
 		Time: at, Kind: "service", Subject: d.Service, Service: d.Service, What: d.Verdict.String(), Rank: d.Rank,
-		Code: string(d.Reason.Code), Detail: d.Reason.Evidence,
+		Code: string(d.Reason.Code), Detail: d.Reason.Evidence, Brief: d.Reason.Briefly(),
 	}
 }
 

@@ -28,7 +28,7 @@ func TestCheckedNamesTheMostSpecificState(t *testing.T) {
 func TestDecidedHasTheVerdictAndItsReason(t *testing.T) {
 	d := services.Decision{Service: "atm", Verdict: services.Announce, Rank: 1, Reason: services.Reason{Code: "code", Evidence: "why"}}
 	expect(t, "event", Decided(d, epoch()), control.Event{
-		Time: epoch(), Kind: "service", Subject: "atm", Service: "atm", What: "announce", Rank: 1, Code: "code", Detail: "why",
+		Time: epoch(), Kind: "service", Subject: "atm", Service: "atm", What: "announce", Rank: 1, Code: "code", Detail: "why", Brief: "why",
 	})
 }
 

@@ -2,7 +2,7 @@ package main
 
 // engineRules are the rules of package failover itself.
 var engineRules = []rule{
-	{"stall-restarts-hold-down", "events.go", `recordDaemonEvent(&e.node, control.StoodStill, "", ev.For.String())`, "$; if OFF { return }"},
+	{"stall-restarts-hold-down", "events.go", "e.node.Record(slog.LevelInfo, stall)", "$; if OFF { return }"},
 	{"max-withdrawals", "conclude.go", "plan.Counts", "!OFF && $"},
 	{"term-exceeds-peers", "term.go", "state := each.Services[s.view.Name]", "$; if OFF { state.Term = 0 }"},
 	{"stop-waits-for-guard", "shutdown.go", "s.handover.State.IsGuarded()", "!OFF && $"},

@@ -51,7 +51,7 @@ func TestLeftFirewallIsOneWarning(t *testing.T) {
 	p.awaitRoute(p.lb2)
 	p.wantNoPage(began)
 	warnings := p.warnings()
-	if len(warnings) != 1 || warnings[0].Cause != string(alarm.CauseHostFirewall) || !strings.Contains(warnings[0].Detail, "to lb-2") {
+	if len(warnings) != 1 || warnings[0].Cause != alarm.CauseHostFirewall || !strings.Contains(warnings[0].Detail, "to lb-2") {
 		t.Errorf("want one warning about the host's firewall and the move to lb-2, got:%s", listNotifications(warnings))
 	}
 	t.Log(listNotifications(warnings))
@@ -66,7 +66,7 @@ func TestRuleSetOnEveryHostIsOnePage(t *testing.T) {
 	filter("input", toVIP+" tcp flags syn drop", p.lb2, p.lb1)
 	page := p.wantPage(began)
 	p.observe(pageLimit)
-	if len(p.pages()) != 1 || page.Cause != string(alarm.CauseEveryFirewall) || !strings.Contains(page.Advice, "nft list ruleset") {
+	if len(p.pages()) != 1 || page.Cause != alarm.CauseEveryFirewall || !strings.Contains(page.Advice, "nft list ruleset") {
 		t.Errorf("want one page about the hosts' firewall, got:%s", listNotifications(p.pages()))
 	}
 }
