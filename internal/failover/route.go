@@ -15,6 +15,9 @@ import (
 func (e *Engine) updateRoute(s *service, situation rank.Situation) {
 	announced := s.route.Action == announce.Announce
 	situation.Mark = markFor(&s.plan, e.shutdown.phase)
+	if situation.Reason == rank.Elected && s.awaitsWAN() {
+		situation.Reason = rank.Tentative
+	}
 	// Even a stopping daemon waits for its successor's route, and must not uncover a dead route before it has to.
 	if situation.Reason == rank.NotYetLowered || s.takeover.Displaced() != "" {
 		situation.Mark = rank.Unmarked

@@ -53,7 +53,7 @@ func (s *service) updateTerm(wasAnnouncing bool, views map[string]services.View)
 	keepsTermInDrill := s.state.Displaced && s.view.Model.Rules.Failback == services.FailbackNever
 	if keepsTermInDrill {
 		t.Advance(term.ReturnedFromDrill, 0)
-	} else if announcing && !wasAnnouncing {
+	} else if announcing && !wasAnnouncing && !s.continuesTerm() {
 		s.beginTerm(views)
 	}
 	if s.plan.Verdict != services.Undecided {
@@ -68,6 +68,12 @@ func (s *service) updateTerm(wasAnnouncing bool, views map[string]services.View)
 		s.view.Recheck()
 	}
 	s.describeTerm(&s.state) // Peers must not see the new route with the old term.
+}
+
+// continuesTerm reports that this node announces again after an absence, and cannot hear yet whether it was replaced.
+// It keeps its old term, so that a successor's is higher; see awaitsWAN.
+func (s *service) continuesTerm() bool {
+	return s.awaitsWAN() && s.pausedInTerm() > 0 && s.term.Number() == s.highestTerm()
 }
 
 // beginTerm decides which term a node takes when it begins to announce.

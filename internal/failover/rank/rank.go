@@ -23,7 +23,8 @@ const (
 	AboveStaleRoute
 	// TiedWithStaleRoute is a backup route that must tie with the stale route of a node in its own AS.
 	TiedWithStaleRoute
-	// Tentative is the BGP route of a standby that does not know yet whether a silent node still serves.
+	// Tentative is the BGP route of a standby that does not know yet whether a silent node still serves,
+	// or any route of a node that has its routers back and hears no other site yet.
 	Tentative
 	// TentativeWithOSPF is such a route without a MED.
 	TentativeWithOSPF
