@@ -5,12 +5,13 @@ package packaging
 import (
 	"regexp"
 	"strings"
+	"time"
 )
 
 // runAcceptance follows the acceptance page, with shorter drills. Every service must have run on each of its standbys.
 func (d *deployment) runAcceptance() {
 	d.expected.mayVisit = func(bankService, string, experience) bool { return true }
-	d.expected.outageLimits[pos.name] = silentHostWait // The page shuts its node's port.
+	d.expected.networkWait = 10 * time.Second // the page's RTO; a drill really withdraws the route
 	first := d.hosts[operatorHost]
 	page := strings.ReplaceAll(text(d.t, "..", "docs/how-to/acceptance.md"), "--for 15s", "--for 5s")
 	before, after := d.cut(page, "<!-- the files are copied -->")

@@ -37,6 +37,8 @@ type expectations struct {
 
 	// networkWait is how long the network itself may make the clients of any service wait, each time.
 	networkWait time.Duration
+	// lanAlone is a time in which a site has its LAN, but no WAN. Its nodes then truly report outages that no branch has.
+	lanAlone period
 	// mayVisit says where rhid may take a service without a prediction. The terminals of a service that goes there may be lost.
 	mayVisit func(s bankService, node string, met experience) bool
 }
@@ -170,6 +172,7 @@ func (d *deployment) judgeReport(s *watchedService, met experience, node string,
 	if len(reported) > 0 {
 		d.logf("%s: %s reports the outages %v", s.name, node, reported)
 	}
+	reported = slices.DeleteFunc(reported, func(outage period) bool { return d.expected.lanAlone.contains(outage.from) })
 	disagrees := func(these, others []period) bool {
 		return slices.ContainsFunc(these, func(outage period) bool {
 			var counterpart time.Duration
