@@ -114,7 +114,7 @@ func (r *reader) skipDuringFreeze(page string) {
 	}
 }
 
-// failAndRepeatDrill has a drill miss its RTO. The alarm must reach another node, and stop the schedule until a repeat passes.
+// failAndRepeatDrill has a drill miss its RTO. The alarm must reach another node, and stand until a repeat passes.
 func (r *reader) failAndRepeatDrill(page string) {
 	if out, err := r.run("lb-bj-1", "rhid drill next --for 2s --rto 500ms --why test"); err == nil {
 		r.t.Fatalf("a health check cannot fail within the RTO, but the drill has passed:\n%s", out)
@@ -123,7 +123,10 @@ func (r *reader) failAndRepeatDrill(page string) {
 	h.until("the alarm", func() bool {
 		return slices.ContainsFunc(h.status().Alarms, func(a control.Alarm) bool { return a.Code == control.AlarmDrillFailed })
 	})
-	h.wantSkippedDrill("there is an alarm: drill-failed node:lb-sh-1")
+	h.run("systemctl start rhid-drill")
+	if report := h.drillReport(); report.Subject != "node:lb-sh-2" {
+		r.t.Errorf("the scheduled drill after the failed one: %+v\n%s", report, h.drillLog())
+	}
 	r.read(section(page, "When a drill fails"))
 	if report := h.drillReport(); report.Subject != "node:lb-sh-1" {
 		r.t.Errorf("the repeated drill: %+v", report)

@@ -676,14 +676,14 @@ func redundancyRows() []Row {
 			Grade:   GradeWarning, Command: "rhid drill report",
 			English: Text{
 				Title: "A drill has failed",
-				Meaning: "The latest `rhid drill next` was aborted or missed its RTO, or a service did not return. " +
-					"A real failover may fail too. Scheduled drills are skipped until this one has passed.",
-				Advice: "Read `rhid drill report`, and repair the cause. Then repeat the drill with `rhid drill next --why REASON`.",
+				Meaning: "A standby did not serve in a drill, or `rhid drill next` was aborted, missed its RTO or left a service on the standby. " +
+					"A real failover may fail too. Scheduled drills go on with the other standbys.",
+				Advice: "Read `rhid drill report ID`, and repair the cause. Then repeat the drill with `rhid drill retry --why REASON`.",
 			},
 			Chinese: Text{
 				Title:   "演练失败",
-				Meaning: "最近一次 `rhid drill next` 被中止、未达到 RTO，或有服务未切回。真实的故障切换也可能失败。该演练通过之前，定时演练会被跳过。",
-				Advice:  "查看 `rhid drill report` 并排除原因，然后执行 `rhid drill next --why REASON` 重做该演练。",
+				Meaning: "备用节点在演练中未能提供服务，或 `rhid drill next` 被中止、未达到 RTO、有服务未切回。真实的故障切换也可能失败。定时演练会继续测试其他备用节点。",
+				Advice:  "查看 `rhid drill report ID` 并排除原因，然后执行 `rhid drill retry --why REASON` 重做该演练。",
 			},
 			Links: []string{"how-to/schedules.md#when-a-drill-fails"},
 		},

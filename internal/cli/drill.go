@@ -24,18 +24,20 @@ func newDrillCmd() *cobra.Command {
 	var output drillOutput
 	var scheduled bool
 	cmd := &cobra.Command{
-		Use:   "drill service:NAME[@NODE] | group:NAME | node:NAME | site:NAME | next",
+		Use:   "drill service:NAME[@NODE] | group:NAME | node:NAME | site:NAME | next | retry",
 		Short: "Simulate a failure, measure the failover, and restore the services",
 		Long: `Simulate a failure, measure the failover, and restore the services. Routes are
 really withdrawn, so clients see the same interruption as after a failed check.
 
 The drill ends by itself, even if this terminal or a node dies. Ctrl-C ends it
-early. The command exits 1 if the drill was aborted or missed its RTO, or if a
-service did not return. With -o wide or --html, the report also has a timeline
-and each service's estimated worst case.
+early. The command exits 1 if the drill was aborted or missed its RTO, if the
+standby did not serve every port to every site, or if a service did not return.
+With -o wide or --html, the report also has a timeline and each service's
+estimated worst case.
 
 "next" drills the nodes in rotation, one each time, until every standby has taken
-over. If it fails, it raises an alarm, and the following "next" repeats it.`,
+over. If it fails, it raises an alarm, and the following "next" goes on to the
+next standby. "retry" repeats the failed drill, and ends the alarm if it passes.`,
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: completeArgument(subjects),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -62,7 +62,7 @@ func disturbance(s *control.Status) string {
 	}
 	for i := range s.Alarms {
 		// The alarms of a drill can outlast it for a moment, and one that follows another is less telling than its cause.
-		if a := &s.Alarms[i]; !a.Drill && a.Follows == "" && a.Severity != string(alarm.Info) {
+		if a := &s.Alarms[i]; !a.Drill && a.Follows == "" && a.Severity != string(alarm.Info) && !isAboutOneStandby(a.Code) {
 			return fmt.Sprintf("there is an alarm: %s: %s", a.ID(), a.Detail)
 		}
 	}
@@ -72,6 +72,13 @@ func disturbance(s *control.Status) string {
 		}
 	}
 	return ""
+}
+
+// isAboutOneStandby reports whether an alarm stands until a standby is repaired. The rotation passes over that standby,
+// and the others still need their drills.
+func isAboutOneStandby(code string) bool {
+	lasting := []string{control.AlarmDrillFailed, control.AlarmSteppedDown, control.AlarmStandbyBlocked, control.AlarmRouteRefused}
+	return slices.Contains(lasting, code)
 }
 
 // overrideInForce describes an operator override of one of the kinds, or returns "".

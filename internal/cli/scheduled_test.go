@@ -25,6 +25,7 @@ func TestWhatSkipsAScheduledDrill(t *testing.T) {
 		"warning":          {alarmed("warning", false), "there is an alarm: web lb-1: closed"},
 		"information":      {alarmed("info", false), ""},
 		"alarm of a drill": {alarmed("warning", true), ""},
+		"failed drill":     {control.Status{Alarms: []control.Alarm{{Code: control.AlarmDrillFailed}, {Code: control.AlarmSteppedDown}}}, ""},
 		"stopped node":     {stopped, "node lb-2 is not running"},
 	} {
 		if got := disturbance(&tt.status); got != tt.want {

@@ -19,8 +19,7 @@ import (
 
 const (
 	drillsFile       = "drills.json" // stores the last failover.Effects.FinishedDrill
-	maxStoredDrills  = 20
-	askDrill         = "drill" // the subject of a request for a finished drill
+	askDrill         = "drill"       // the subject of a request for a finished drill
 	drillPeerTimeout = 2 * time.Second
 )
 
@@ -49,7 +48,7 @@ func (c *commands) commandDrill(ctx context.Context, plan func(*drill.Planner) (
 	err := c.inLoop(ctx, func(l *loop) error {
 		l.step()
 		planner = l.engine.DrillPlanner()
-		planner.LastTurn = drill.LastTurn(l.drills)
+		planner.History = l.drills
 		return nil
 	})
 	if err != nil {
@@ -71,28 +70,40 @@ func (l *loop) applyDrillEffects(effects *failover.Effects) {
 		go l.d.replicateDrillAbort(*effects.AbortDrill) // outside the loop, because it waits for the disk
 	}
 	if effects.FinishedDrill != nil {
-		l.drills = append(l.drills[max(0, len(l.drills)+1-maxStoredDrills):], *effects.FinishedDrill)
+		l.drills = drill.Append(l.drills, effects.FinishedDrill)
 		l.d.state.PutJSON(drillsFile, l.drills)
 	}
 }
 
-// drillAlarms returns an alarm while the latest drill of the rotation is one that has failed, because nobody may have
-// watched it. Only the node that took the command raises it, as its report is the one that rhid drill report shows.
-func (l *loop) drillAlarms() []control.Alarm {
-	last := drill.LastTurn(l.drills)
-	if last == nil || last.Origin != l.m.Self.Name || !last.Report.Failed() {
-		return nil
+// drillAlarms returns an alarm for each subject whose drill has failed, and has not passed since. Only the node that took
+// the command raises it, as its report is the one that rhid drill report shows.
+func (l *loop) drillAlarms() (alarms []control.Alarm) {
+	for _, failure := range drill.OpenFailures(l.drills, l.m.Config) {
+		if failure.Origin != l.m.Self.Name {
+			continue
+		}
+		r := &failure.Report
+		detail := fmt.Sprintf("drill %s has failed: %s", r.ID, drillFault(r))
+		if at := slices.IndexFunc(alarms, func(a control.Alarm) bool { return a.What == r.Subject }); at >= 0 {
+			alarms[at].Detail += "; " + detail
+		} else {
+			alarms = append(alarms, control.Alarm{Code: control.AlarmDrillFailed, What: r.Subject, Since: r.Started, Detail: detail})
+		}
 	}
-	r := &last.Report
-	fault := "a service did not return"
+	return alarms
+}
+
+// drillFault says why a drill has failed.
+func drillFault(r *control.DrillReport) string {
 	switch {
+	case r.StandbyFailures() != "":
+		return r.StandbyFailures()
 	case r.Outcome == control.DrillAborted:
-		fault = "it was aborted: " + r.AbortReason
+		return "it was aborted: " + r.AbortReason
 	case r.Verdict == control.DrillRTOMissed:
-		fault = "it missed its RTO of " + time.Duration(r.RTO).String()
+		return "it missed its RTO of " + time.Duration(r.RTO).String()
 	}
-	detail := fmt.Sprintf("drill %s has failed: %s", r.ID, fault)
-	return []control.Alarm{{Code: control.AlarmDrillFailed, What: r.Subject, Since: r.Started, Detail: detail}}
+	return "a service did not return"
 }
 
 func (c *commands) replicateDrillAbort(end cluster.Intent) {

@@ -8,7 +8,10 @@ const EventDrill = "drill"
 // DrillNext is the subject that lets the daemon choose the next drill of the rotation, which proves each standby in turn.
 const DrillNext = "next"
 
-// AlarmDrillFailed means that the latest drill of the rotation has failed.
+// DrillRetry is the subject that repeats a drill for which AlarmDrillFailed is raised.
+const DrillRetry = "retry"
+
+// AlarmDrillFailed means that a drill of the rotation, or the standby in any drill, has failed and has not passed since.
 const AlarmDrillFailed = "drill-failed"
 
 // DrillRequest starts a drill.

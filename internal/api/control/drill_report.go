@@ -1,7 +1,9 @@
 package control
 
 import (
+	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	"rhid/checks"
@@ -54,6 +56,30 @@ type DrillReport struct {
 	Timeline    []DrillEvent   `json:"timeline,omitempty"`
 	Simulated   []string       `json:"simulated,omitempty"` // one sentence each
 	Measured    []string       `json:"measured,omitempty"`  // one sentence each
+
+	// Untested has the standbys whose turn in the rotation had come, but which could not be tested.
+	Untested []DrillUntested `json:"untested,omitempty"`
+}
+
+// DrillUntested is a standby that the rotation has passed over.
+type DrillUntested struct {
+	Service string        `json:"service"`
+	Node    string        `json:"node"`
+	Reason  services.Code `json:"reason"`
+}
+
+// String returns, for example, "lb-2 for atm (drained)".
+func (u DrillUntested) String() string {
+	reason := string(u.Reason)
+	switch u.Reason { //nolint:exhaustive // the other codes explain themselves
+	case services.CodeNodeAbsent:
+		reason = "down"
+	case services.CodeBlocked:
+		reason = "blocked"
+	case services.CodeBetterNode:
+		reason = "the election would not choose it"
+	}
+	return u.Node + " for " + u.Service + " (" + reason + ")"
 }
 
 // DrillService is the failover of one service during a drill.
@@ -67,6 +93,13 @@ type DrillService struct {
 	Sites       []DrillSite    `json:"sites,omitempty"`
 	Return      *checks.Millis `json:"return_ms,omitempty"`
 	ReturnNote  string         `json:"return_note,omitempty"` // why the service has not returned
+
+	// Standbys are the nodes that were to take over. There are none if other active nodes or DNS take the clients.
+	// StandbyFault says how they have failed to serve every port to every site, and is empty unless they have.
+	// ServedBy has the nodes that served when the simulated failure ended. Reports before version 0.8 have none of these.
+	Standbys     []string `json:"standbys,omitempty"`
+	StandbyFault string   `json:"standby_fault,omitempty"`
+	ServedBy     []string `json:"served_by,omitempty"`
 
 	// Outage is for how long clients failed during the drill, as the availability report has it. It is nil while the drill
 	// runs, and if the journal cannot tell.
@@ -115,13 +148,35 @@ func (s *DrillService) Recovery() (latest checks.Millis, complete bool) {
 	return latest, complete
 }
 
+// StandbyFailure says which standby has failed, and which nodes served. It returns "" if no standby has failed.
+func (s *DrillService) StandbyFailure() string {
+	if s.StandbyFault == "" {
+		return ""
+	}
+	others := slices.DeleteFunc(slices.Clone(s.ServedBy), func(node string) bool { return slices.Contains(s.Standbys, node) })
+	served := cmp.Or(strings.Join(others, ", "), "no other node")
+	return "standby " + strings.Join(s.Standbys, ", ") + " failed to serve " + s.Service + ", and " + served + " served"
+}
+
+// StandbyFailures joins the StandbyFailure of all services.
+func (r *DrillReport) StandbyFailures() string {
+	var failures []string
+	for i := range r.Services {
+		if failure := r.Services[i].StandbyFailure(); failure != "" {
+			failures = append(failures, failure)
+		}
+	}
+	return strings.Join(failures, "; ")
+}
+
 // ServiceVerdict judges one service against the RTO, including the time to detect a real fault. A step that was not
 // observed misses the RTO only if the drill has ended and lasted at least as long as the RTO.
+// A standby that has failed misses the RTO, however soon another node has served in its place.
 func (r *DrillReport) ServiceVerdict(s *DrillService) string {
 	latest, complete := s.Recovery()
 	expired := r.Outcome != DrillRunning && (r.Restored == nil || *r.Restored >= r.RTO)
 	late := latest+s.RealDetection > r.RTO
-	if latest > r.RTO || (late && !s.Assumed) || (!complete && expired) {
+	if s.StandbyFault != "" || latest > r.RTO || (late && !s.Assumed) || (!complete && expired) {
 		return DrillRTOMissed
 	}
 	unprobed := len(s.Sites) == 0 || slices.ContainsFunc(s.Sites, func(site DrillSite) bool { return site.Unverified })

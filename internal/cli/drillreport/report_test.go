@@ -91,6 +91,19 @@ func TestVerdictAgainstRTO(t *testing.T) {
 		"never reached": {func(r *report) { r.Services[0].Sites[0].Reachable = nil }, "missed: 1 of 1"},
 		"no takeover":   {func(r *report) { r.Services[0].Takeover = nil }, "missed: 1 of 1"},
 		"no probes":     {func(r *report) { r.Services[0].Sites[0] = control.DrillSite{Unverified: true} }, "unverified: recovery"},
+		"a site is never reached": {func(r *report) {
+			r.Services[0].Sites[0].Reachable = nil
+			r.Services[0].RealDetection = *ms(3700)
+		}, "did not recover in time; the recovery of atm was not observed"},
+		"another node serves": {func(r *report) {
+			r.Services[0].Standbys = []string{"a2"}
+			r.Services[0].ServedBy = []string{"b1"}
+			r.Services[0].StandbyFault = "no router had the route of a2"
+		}, "missed: standby a2 failed to serve atm, and b1 served"},
+		"no return": {func(r *report) { r.Services[0].Return = nil }, "0.400 s; atm did not return"},
+		"a standby is passed over": {func(r *report) {
+			r.Untested = []control.DrillUntested{{Service: "atm", Node: "a2", Reason: services.CodeNodeAbsent}}
+		}, "a2 for atm (down)"},
 		"ended early": {func(r *report) {
 			r.Services[0].Takeover = nil
 			r.Restored = ms(20)
@@ -143,7 +156,8 @@ func TestUsersTextStaysText(t *testing.T) {
 	r := &report{
 		ID: s, Subject: s, Who: s, Why: s, Observer: s, Outcome: s, AbortReason: s, Victims: list, Simulated: list, Measured: list,
 		Services: []control.DrillService{{
-			Service: s, From: list, TakenOverBy: list, ReturnNote: s, Sites: []control.DrillSite{{Site: s, Node: s, Detail: s}},
+			Service: s, From: list, TakenOverBy: list, ReturnNote: s, Standbys: list, StandbyFault: s,
+			Sites: []control.DrillSite{{Site: s, Node: s, Detail: s}},
 		}},
 		Timeline: []control.DrillEvent{{Step: s, Service: s, Node: s, Site: s, Detail: s}},
 	}

@@ -72,23 +72,25 @@ func newView(r *control.DrillReport) view {
 // summarise gives the verdict and its reason in one sentence.
 func summarise(r *control.DrillReport) string {
 	verdict := r.RTOVerdict()
-	var slowest, detection checks.Millis
-	affected := 0
+	var affected []*control.DrillService // the services that have the drill's verdict
+	var away []string
 	for i := range r.Services {
-		if latest, _ := r.Services[i].Recovery(); latest+r.Services[i].RealDetection > slowest {
-			slowest = latest + r.Services[i].RealDetection
-			detection = r.Services[i].RealDetection
+		s := &r.Services[i]
+		if r.ServiceVerdict(s) == verdict {
+			affected = append(affected, s)
 		}
-		if r.ServiceVerdict(&r.Services[i]) == verdict {
-			affected++
+		if s.Return == nil && r.Outcome == control.DrillCompleted {
+			away = append(away, s.Service)
 		}
 	}
-	reason := fmt.Sprintf("recovery was not fully measured for %d of %d services", affected, len(r.Services))
+	reason := fmt.Sprintf("recovery was not fully measured for %d of %d services", len(affected), len(r.Services))
 	switch {
+	case r.StandbyFailures() != "":
+		reason = r.StandbyFailures()
 	case verdict == control.DrillRTOMet:
-		reason = "the slowest recovery took " + seconds(slowest)
+		reason = describeSlowest(affected)
 	case verdict == control.DrillRTOMissed:
-		reason = fmt.Sprintf("%d of %d services did not recover in time", affected, len(r.Services))
+		reason = fmt.Sprintf("%d of %d services did not recover in time; %s", len(affected), len(r.Services), describeSlowest(affected))
 	case r.Outcome == control.DrillAborted:
 		reason = "the drill was aborted"
 	case r.Outcome == control.DrillRunning:
@@ -96,13 +98,30 @@ func summarise(r *control.DrillReport) string {
 	case len(r.Services) == 0:
 		reason = "no service failed over"
 	}
-	if detection > 0 && verdict != control.DrillRTOUnverified {
-		if verdict == control.DrillRTOMissed {
-			reason += "; the slowest took " + seconds(slowest)
-		}
-		reason += ", with " + seconds(detection) + " to notice a real fault"
+	if away != nil {
+		reason += "; " + strings.Join(away, ", ") + " did not return"
 	}
-	return fmt.Sprintf("RTO of %v %s: %s", r.RTO, verdict, reason)
+	return printable(fmt.Sprintf("RTO of %v %s: %s", r.RTO, verdict, reason))
+}
+
+// describeSlowest gives the longest recovery of some services. A recovery that was not observed has no time to give.
+func describeSlowest(all []*control.DrillService) string {
+	var slowest, detection checks.Millis
+	for _, s := range all {
+		measured, complete := s.Recovery()
+		if !complete {
+			return "the recovery of " + s.Service + " was not observed"
+		}
+		if measured+s.RealDetection > slowest {
+			slowest = measured + s.RealDetection
+			detection = s.RealDetection
+		}
+	}
+	text := "the slowest recovery took " + seconds(slowest)
+	if detection > 0 {
+		text += ", with " + seconds(detection) + " to notice a real fault"
+	}
+	return text
 }
 
 func listFacts(r *control.DrillReport) []fact {
@@ -114,6 +133,7 @@ func listFacts(r *control.DrillReport) []fact {
 	for _, f := range []fact{
 		{"ID", r.ID}, {"Outcome", prose.Join(": ", r.Outcome, r.AbortReason)}, {"Started", started}, {"Planned for", r.For.String()},
 		{"Operator", r.Who}, {"Reason", r.Why}, {"Injected on", prose.Join(", ", r.Victims...)}, {"Timed by", r.Observer},
+		{"Not tested", prose.Join(", ", prose.Strings(r.Untested)...)},
 	} {
 		if f.Value != "" {
 			facts = append(facts, fact{f.Name, printable(f.Value)})
@@ -143,7 +163,9 @@ func listSteps(r *control.DrillReport, s *control.DrillService) []step {
 		}
 		steps = append(steps, againstRTO(st))
 	}
-	if measured, complete := s.Recovery(); complete && s.RealDetection > 0 { // the summary and the verdict use this time
+	if s.StandbyFault != "" {
+		steps = append(steps, step{Name: "standby " + prose.Join(", ", s.Standbys...), Time: "failed", Detail: s.StandbyFault, Class: "late"})
+	} else if measured, complete := s.Recovery(); complete && s.RealDetection > 0 { // the summary and the verdict use this time
 		detail := fmt.Sprintf("%s measured, and %s to notice it", seconds(measured), seconds(s.RealDetection))
 		steps = append(steps, step{Name: "recovery from a real fault", at: new(measured + s.RealDetection), Detail: detail, Class: "simulated"})
 	}

@@ -49,7 +49,7 @@ func TestSiteHasLostAVIPThatLeadsToNoAnnouncer(t *testing.T) {
 		}}
 		s := &view.Service{Node: node, Name: "atm", Model: &model.Service{Conf: &config.Service{VIPs: []netip.Prefix{vip}}}}
 		site := &siteReach{probed: map[string][]netip.Prefix{"self": {vip}}}
-		if lost := (&measurement{drill: new(drill)}).measureSite(s, site); lost == announcing {
+		if lost := (&measurement{drill: new(drill)}).measureSite(s, site, true); lost == announcing {
 			t.Errorf("the node that answers announces: %t; lost: %t", announcing, lost)
 		}
 	}

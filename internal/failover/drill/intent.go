@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"rhid/cluster"
+	"rhid/internal/api/control"
 	"rhid/internal/config"
 	"rhid/internal/failover/dns"
 	"rhid/internal/failover/timing"
@@ -24,8 +25,20 @@ type spec struct {
 	RTO     time.Duration       `json:"rto,omitempty"`
 	Victims map[string][]string `json:"victims,omitempty"` // the services that fail, by node; none means all
 	Standby int                 `json:"standby,omitempty"` // see Record.Standby
+	Retry   bool                `json:"retry,omitempty"`   // see Record.Retry
+
+	// Successors has the nodes that are to announce each service during the drill. Releases before 0.8 do not send it.
+	Successors map[string]successors   `json:"successors,omitempty"`
+	Untested   []control.DrillUntested `json:"untested,omitempty"`
 
 	End string `json:"end,omitempty"` // why the drill ended before its TTL
+}
+
+// successors are the nodes that the election is predicted to choose for a service once the victims have failed.
+type successors struct {
+	Standbys []string `json:"new,omitempty"`
+	Staying  []string `json:"staying,omitempty"`  // active before the drill too
+	PerSite  bool     `json:"per_site,omitempty"` // each site has its own active nodes
 }
 
 func (s *spec) fails(node, service string) bool {
@@ -94,11 +107,15 @@ func (s *spec) covered(cover dns.Cover, node *view.Node, conf *config.Service) b
 	return covered
 }
 
-// hasSurvivor reports whether a node that is no victim can serve. A cut-off node still takes over after a failure.
+// canTakeOver reports whether a candidate could serve after a failure. A cut-off node still takes over then.
+func canTakeOver(c *services.Candidate) bool {
+	return c.Alive && (c.Fitness >= services.Trial || (c.Reason.Code == services.CodeCutOff && !c.IsDrained()))
+}
+
+// hasSurvivor reports whether a node that is no victim can serve.
 func (s *spec) hasSurvivor(d *services.Decision) bool {
 	return slices.ContainsFunc(d.Candidates, func(c services.Candidate) bool {
-		able := c.Fitness >= services.Trial || (c.Reason.Code == services.CodeCutOff && !c.IsDrained())
-		return able && c.Alive && !s.fails(c.Node, d.Service)
+		return canTakeOver(&c) && !s.fails(c.Node, d.Service)
 	})
 }
 

@@ -1,6 +1,7 @@
 package drill
 
 import (
+	"fmt"
 	"maps"
 	"net/netip"
 	"slices"
@@ -26,6 +27,9 @@ type measurement struct {
 	unproven string        // a port at which nothing has shown that a successor serves
 	failing  outage        // of the clients at a successor
 
+	test       standbyTest
+	failingFor time.Duration // for how long the clients had been failing when the test of the standbys ended
+
 	unannounced outage
 	sites       map[string]*siteReach // the sites from which path probes were answered
 	needed      bool                  // only victims can serve the service
@@ -39,6 +43,11 @@ type siteReach struct {
 	reached     time.Time                 // since when the probes arrive at nodes outside the drill
 	answeredBy  string
 	unreachable outage
+
+	// These are the last observations of the test of the standbys.
+	servedBy []string      // the nodes outside the drill that the path probes reach
+	lostFor  time.Duration // for how long some probes have been lost
+	lostPort string        // the port whose service probes are lost, if the path probes arrive
 }
 
 // outage measures the longest period for which a condition held.
@@ -54,6 +63,14 @@ func (o *outage) longestAt(now time.Time) time.Duration {
 	return max(o.longest, now.Sub(o.since))
 }
 
+// current returns for how long the condition has held without a break.
+func (o *outage) current(now time.Time) time.Duration {
+	if o.since.IsZero() {
+		return 0
+	}
+	return now.Sub(o.since)
+}
+
 // track records whether the service is down, and reports that the current outage has lasted for the limit. A drain of the
 // whole service is not an outage.
 func (o *outage) track(s *view.Service, down bool, limit time.Duration) bool {
@@ -64,6 +81,7 @@ func (o *outage) track(s *view.Service, down bool, limit time.Duration) bool {
 
 func newMeasurement(d *drill, s *view.Service) *measurement {
 	m := &measurement{drill: d, conf: s.Model.Conf, sites: map[string]*siteReach{}, served: map[port]bool{}}
+	m.test = newStandbyTest(&d.spec, s.Name)
 	for _, node := range s.Model.Conf.Order {
 		state := s.Reported(node)
 		active := state.Announcing && state.Handover == cluster.HandoverNone
@@ -113,6 +131,7 @@ func (m *measurement) update(s *view.Service, plan *services.Decision, cover dns
 	if d.ended.IsZero() {
 		m.measureFailover(s, plan, cover)
 	}
+	isTesting := m.observeStandbys(s, plan)
 	noRoute := len(s.Exporters()) == 0 && !d.spec.covered(cover, s.Node, s.Model.Conf)
 	if m.unannounced.track(s, noRoute, d.spec.RTO) {
 		overdue = "had no route"
@@ -124,14 +143,20 @@ func (m *measurement) update(s *view.Service, plan *services.Decision, cover dns
 	if d.ended.IsZero() {
 		m.unproven = m.firstUnprovenPort(s, evidence)
 	}
+	if isTesting {
+		m.failingFor = m.failing.current(s.Now)
+	}
 	m.learnProbedVIPs(s)
 	for _, name := range slices.Sorted(maps.Keys(m.sites)) {
 		site := m.sites[name]
-		if site.unreachable.track(s, m.measureSite(s, site), d.spec.RTO) && overdue == "" {
+		if site.unreachable.track(s, m.measureSite(s, site, isTesting), d.spec.RTO) && overdue == "" {
 			overdue = "was unreachable"
 			if name != "" {
 				overdue += " from site " + name
 			}
+		}
+		if isTesting {
+			site.lostFor = site.unreachable.current(s.Now)
 		}
 	}
 	if !d.ended.IsZero() {
@@ -151,7 +176,7 @@ func (m *measurement) measureFailover(s *view.Service, plan *services.Decision, 
 	}
 	s.TrackSince(&m.detected, detected || !m.detected.IsZero())
 	s.TrackSince(&m.withdrawn, withdrawn || !m.withdrawn.IsZero())
-	successors := slices.DeleteFunc(s.Exporters(), func(node string) bool { return drilled.fails(node, s.Name) })
+	successors := m.exportersOutsideDrill(s)
 	covered := false
 	if len(successors) == 0 && !drilled.hasSurvivor(plan) {
 		successors, covered = cover.Successors(s.Model.Conf, drilled.sites(s.Node)...)
@@ -163,11 +188,12 @@ func (m *measurement) measureFailover(s *view.Service, plan *services.Decision, 
 }
 
 // measureSite reports that the site's probes of some VIP are lost, and that no served client contradicts them.
-func (m *measurement) measureSite(s *view.Service, site *siteReach) (lost bool) {
+func (m *measurement) measureSite(s *view.Service, site *siteReach, isTesting bool) (lost bool) {
 	// A result that names a node that has withdrawn is stale: the loss has not been noticed yet.
 	announces := func(node string) bool { return s.Reported(node).Announcing }
 	victim := func(node string) bool { return m.drill.spec.fails(node, s.Name) }
 	var answering []string
+	lostPort := ""
 	for node, vips := range site.probed {
 		state := s.Reported(node)
 		if state.Fitness == services.Unknown || state.Code == services.CodeNoRouter { // the node itself is down or has no uplink
@@ -177,14 +203,28 @@ func (m *measurement) measureSite(s *view.Service, site *siteReach) (lost bool) 
 			if path, _ := state.PathTo(vip); slices.Contains(vips, vip) {
 				answering = append(answering, path.Nodes...)
 				arrives := slices.ContainsFunc(path.Nodes, announces) || (len(path.Nodes) == 0 && path.Service.Answered())
-				lost = lost || !arrives || (path.Service == cluster.ServiceLost && !m.isContradicted(&path))
+				portFails := path.Service == cluster.ServiceLost && !m.isContradicted(&path)
+				lost = lost || !arrives || portFails
+				if arrives && portFails && path.Port != 0 {
+					lostPort = fmt.Sprintf("port %d of %s", path.Port, vip)
+				}
 			}
 		}
 	}
 	recovered := len(answering) > 0 && !lost && !slices.ContainsFunc(answering, victim)
-	if recovered && site.reached.IsZero() && m.drill.ended.IsZero() {
+	slices.Sort(answering)
+	answering = slices.Compact(answering)
+	if isTesting {
+		site.lostPort = lostPort
+		if len(answering) > 0 && !slices.ContainsFunc(answering, victim) {
+			site.servedBy = answering
+		}
+	}
+	// The time at which a site reached one node says nothing about the node that has replaced it.
+	isReplaced := isTesting && m.test.isStandIn(site.answeredBy) != slices.ContainsFunc(answering, m.test.isStandIn)
+	if recovered && (site.reached.IsZero() || isReplaced) && m.drill.ended.IsZero() {
 		site.reached = s.Now
-		site.answeredBy = slices.Min(answering)
+		site.answeredBy = answering[max(0, slices.IndexFunc(answering, m.test.isStandIn))]
 	}
 	return lost
 }

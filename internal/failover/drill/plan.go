@@ -15,7 +15,10 @@ import (
 	"rhid/services"
 )
 
-const maxWhy = 1024 // bytes
+const (
+	maxWhy      = 1024 // bytes
+	maxUntested = 8    // standbys that a refusal or an oversized drill names
+)
 
 // Planner has a copy of the engine's state, so that a drill can be planned outside the event loop.
 type Planner struct {
@@ -25,7 +28,7 @@ type Planner struct {
 	Inputs   services.Inputs
 	Services map[string]*Service
 	Cover    dns.Cover
-	LastTurn *Record // the latest drill of the rotation, or nil
+	History  []Record // the finished drills, oldest first
 }
 
 // Service is what a Planner knows about one service.
@@ -41,33 +44,68 @@ func (p *Planner) Start(r control.DrillRequest) (intent cluster.Intent, id strin
 	if err := validate(r); err != nil {
 		return intent, "", err
 	}
-	if r.Subject == control.DrillNext {
-		return p.startNext(r)
+	var s *spec
+	switch r.Subject {
+	case control.DrillNext:
+		s, err = p.planNext()
+	case control.DrillRetry:
+		s, err = p.planRetry()
+	default:
+		s, err = p.planSubject(r.Subject)
 	}
-	failures, err := p.failures(services.ParseSubject(r.Subject))
 	if err != nil {
 		return intent, "", err
 	}
-	if err := p.requireCalmCluster(); err != nil {
-		return intent, "", err
+	s.ID = p.Node.Now.UTC().Format("20060102-150405.000-") + p.Node.Self()
+	s.RTO = time.Duration(r.RTO)
+	length := timing.DrillLead + time.Duration(r.For)
+	if intent = s.intent(r.Who, r.Why, length); len(intent.Data) > cluster.MaxIntentData {
+		// The drill can run without its details. The nodes that take over first then count as the standbys.
+		s.Successors = nil
+		s.Untested = s.Untested[:min(len(s.Untested), maxUntested)]
+		intent = s.intent(r.Who, r.Why, length)
 	}
-	return p.plan(r, failures, 0)
-}
-
-// plan returns the intent that injects the failures, and the drill's ID. standby becomes Record.Standby.
-func (p *Planner) plan(r control.DrillRequest, failures []services.Failure, standby int) (intent cluster.Intent, id string, err error) {
-	s := spec{
-		ID: p.Node.Now.UTC().Format("20060102-150405.000-") + p.Node.Self(), Subject: r.Subject,
-		RTO: time.Duration(r.RTO), Victims: p.victimsOf(failures), Standby: standby,
-	}
-	if err := p.requireTakeover(&s, failures); err != nil {
-		return intent, "", err
-	}
-	intent = s.intent(r.Who, r.Why, timing.DrillLead+time.Duration(r.For))
 	if len(intent.Data) > cluster.MaxIntentData {
-		return intent, "", override.Refuse("%s has too many services for one drill; drill a node, a site or a smaller group", r.Subject)
+		return intent, "", override.Refuse("%s has too many services for one drill; drill a node, a site or a smaller group", s.Subject)
 	}
 	return intent, s.ID, nil
+}
+
+// planSubject plans the drill of a service, a group, a node or a site.
+func (p *Planner) planSubject(subject string) (*spec, error) {
+	failures, err := p.failures(services.ParseSubject(subject))
+	if err != nil {
+		return nil, err
+	}
+	if err := p.requireCalmCluster(); err != nil {
+		return nil, err
+	}
+	return p.plan(subject, failures)
+}
+
+// plan returns the drill that injects the failures, with the nodes that are to take over.
+func (p *Planner) plan(subject string, failures []services.Failure) (*spec, error) {
+	s := &spec{Subject: subject, Victims: p.victimsOf(failures), Successors: map[string]successors{}}
+	effects := services.Predict(p.Inputs, nil, failures...).Services
+	if err := p.requireTakeover(s, effects); err != nil {
+		return nil, err
+	}
+	for _, effect := range effects {
+		if !slices.ContainsFunc(effect.Before, func(node string) bool { return s.fails(node, effect.Service) }) {
+			continue
+		}
+		isPerSite := func(service services.Service) bool { return service.Name == effect.Service && service.PerSite }
+		next := successors{PerSite: slices.ContainsFunc(p.Inputs.Services, isPerSite)}
+		for _, node := range effect.After {
+			if slices.Contains(effect.Before, node) {
+				next.Staying = append(next.Staying, node)
+			} else {
+				next.Standbys = append(next.Standbys, node)
+			}
+		}
+		s.Successors[effect.Service] = next
+	}
+	return s, nil
 }
 
 // Stop returns the intent that ends the running drill, and its ID. A non-empty id must match.
@@ -183,10 +221,11 @@ func (p *Planner) requireCalmCluster() error {
 	return nil
 }
 
-// requireTakeover plans the failures as rhid plan does. Each affected service needs a healthy node that is not drained.
-func (p *Planner) requireTakeover(planned *spec, failures []services.Failure) error {
+// requireTakeover judges the effects of the failures, as rhid plan predicts them.
+// Each affected service needs a healthy node that is not drained.
+func (p *Planner) requireTakeover(planned *spec, effects []services.Effect) error {
 	moves := false
-	for _, effect := range services.Predict(p.Inputs, nil, failures...).Services {
+	for _, effect := range effects {
 		name := effect.Service
 		s := p.Services[effect.Service]
 		isVictim := func(node string) bool { return planned.fails(node, name) }

@@ -59,8 +59,23 @@ func TestStartNamesTheVictims(t *testing.T) {
 	} {
 		got, id, err := newPlanner(t, tt.config).Start(request(tt.subject))
 		s := spec{ID: "20010909-014639.500-a1", Subject: tt.subject, RTO: drillRTO, Victims: tt.want}
+		planned, _ := find([]cluster.Intent{got})
+		s.Successors = planned.Successors // TestStartNamesTheSuccessors checks them.
 		if diff := cmp.Diff(s.intent("alice", "exercise", timing.DrillLead+drillLength), got); diff != "" || id != s.ID || err != nil {
 			t.Errorf("%s: %q, %v (-want +got):\n%s", tt.subject, id, err, diff)
+		}
+	}
+}
+
+func TestStartNamesTheSuccessors(t *testing.T) {
+	to := func(node string) successors { return successors{Standbys: []string{node}} }
+	for subject, want := range map[string]map[string]successors{
+		"service:far": {"far": to("b2")},
+		"node:a1":     {"atm": to("a2"), "pos": to("a2")},
+		"site:a":      {"atm": to("b1"), "pos": to("b1")},
+	} {
+		if diff := cmp.Diff(want, started(t, newPlanner(t, routed), subject).Successors); diff != "" {
+			t.Errorf("%s (-want +got):\n%s", subject, diff)
 		}
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"rhid/cluster"
 	"rhid/internal/api/control"
 	"rhid/internal/failover/timing"
+	"rhid/internal/sys/prose"
 	"rhid/services"
 )
 
@@ -24,6 +25,8 @@ type Record struct {
 
 	// Standby is the place of the standby that a drill of the rotation tests, counted from 1. It is 0 for any other drill.
 	Standby int `json:"standby,omitempty"`
+	// Retry means that the drill has repeated a failed one, out of turn.
+	Retry bool `json:"retry,omitempty"`
 }
 
 // offset returns the time of a step since the drill began, or nil for a step that has not happened.
@@ -39,7 +42,7 @@ func (d *drill) report(outcome string) *Record {
 	r := control.DrillReport{
 		ID: d.spec.ID, Subject: d.spec.Subject, Who: d.intent.Who, Why: d.intent.Why, Observer: d.node.Self(),
 		Started: d.intent.Set.Add(timing.DrillLead), For: checks.Millis(d.length), RTO: checks.Millis(d.spec.RTO), Restored: d.offset(d.ended),
-		Outcome: outcome, AbortReason: d.spec.End, Victims: slices.Sorted(maps.Keys(d.spec.Victims)),
+		Outcome: outcome, AbortReason: d.spec.End, Victims: slices.Sorted(maps.Keys(d.spec.Victims)), Untested: d.spec.Untested,
 	}
 	r.Simulated = []string{
 		"The affected services failed on " + strings.Join(r.Victims, ", ") + ", as if their health checks had just gone down.",
@@ -58,7 +61,7 @@ func (d *drill) report(outcome string) *Record {
 	}
 	r.Timeline = timeline(&r)
 	r.Verdict = r.RTOVerdict()
-	return &Record{Clock: d.intent.Clock, Origin: d.intent.Node, Report: r, Standby: d.spec.Standby}
+	return &Record{Clock: d.intent.Clock, Origin: d.intent.Node, Report: r, Standby: d.spec.Standby, Retry: d.spec.Retry}
 }
 
 func (d *drill) serviceReport(name string, m *measurement) control.DrillService {
@@ -66,6 +69,7 @@ func (d *drill) serviceReport(name string, m *measurement) control.DrillService 
 		Service: name, From: m.from, Detection: d.offset(m.detected), Withdrawal: d.offset(m.withdrawn),
 		Takeover: d.offset(m.takenOver), TakenOverBy: m.to, Return: d.offset(m.returned), ReturnNote: m.notReturned,
 	}
+	m.addStandbyTest(&r)
 	d.addEstimate(&r, m)
 	for _, n := range d.node.Model.Nodes {
 		if !slices.ContainsFunc(r.Sites, func(s control.DrillSite) bool { return s.Site == n.Site }) {
@@ -79,7 +83,7 @@ func (d *drill) serviceReport(name string, m *measurement) control.DrillService 
 // A drill of a node or a site stands for the slower of a failed health check and a silent host.
 func (d *drill) addEstimate(r *control.DrillService, m *measurement) {
 	others := slices.DeleteFunc(slices.Clone(m.conf.Order), func(node string) bool { return d.spec.fails(node, r.Service) })
-	successor := slices.Concat(m.to, others, m.from)[0]
+	successor := slices.Concat(r.TakenOverBy, others, m.from)[0]
 	if !d.node.IsConfigured(successor) || !d.node.IsConfigured(m.from[0]) {
 		return
 	}
@@ -162,7 +166,11 @@ func (d *drill) publish() *Record {
 			d.record(control.Event{What: "measured", Service: s.Service, Code: r.ServiceVerdict(s), Detail: describeService(s)})
 		}
 	}
-	d.record(control.Event{What: outcome, Code: r.Verdict, Detail: fmt.Sprintf("RTO of %s %s", d.spec.RTO, r.Verdict)})
+	detail := prose.Join(": ", fmt.Sprintf("RTO of %s %s", d.spec.RTO, r.Verdict), r.StandbyFailures())
+	if len(r.Untested) > 0 {
+		detail += "; not tested: " + prose.List(r.Untested, maxUntested)
+	}
+	d.record(control.Event{What: outcome, Code: r.Verdict, Detail: detail})
 	return record
 }
 
@@ -194,6 +202,9 @@ func describeService(s *control.DrillService) string {
 	steps = append(steps, step("return", s.Return))
 	if s.ReturnNote != "" {
 		steps = append(steps, s.ReturnNote)
+	}
+	if s.StandbyFault != "" {
+		steps = append(steps, s.StandbyFailure(), s.StandbyFault)
 	}
 	from := strings.Join(s.From, ", ")
 	to := cmp.Or(strings.Join(s.TakenOverBy, ", "), "no node")

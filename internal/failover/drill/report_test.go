@@ -28,7 +28,7 @@ func runDrill(t *testing.T, observer string) *rig {
 		state cluster.ServiceState
 	}{{"a1", active()}, {"a1", detected}, {"a1", lingering}, {"a1", drilled()}, {"a2", active()}, {"b1", probing(standby(), "a2")}} {
 		r.says(step.node, "atm", step.state)
-		r.measure(time.Duration(i)*time.Second, "atm", ready("a2"))
+		r.measure(time.Duration(i)*time.Second, "atm", elected("a2"))
 		r.FinishIfDue()
 	}
 	r.at(drillLength)
@@ -46,7 +46,7 @@ func TestReportOfACompletedDrill(t *testing.T) {
 		ID: "d1", Subject: "service:atm", Who: "alice", Why: "exercise", Observer: "a1", Started: injectedAt(),
 		For: *seconds(60), RTO: *seconds(10), Restored: seconds(60), Outcome: "completed", Verdict: "unverified", Victims: []string{"a1"},
 		Services: []control.DrillService{{
-			Service: "atm", From: []string{"a1"}, TakenOverBy: []string{"a2"},
+			Service: "atm", From: []string{"a1"}, TakenOverBy: []string{"a2"}, Standbys: []string{"a2"}, ServedBy: []string{"a2"},
 			Detection: seconds(1), Withdrawal: seconds(3), Takeover: seconds(4), Return: seconds(61),
 			Expected: &expected, RealDetection: checks.Millis(time.Duration(expected.FailedCheck.DetectionMS) * time.Millisecond),
 			Sites: []control.DrillSite{

@@ -1,60 +1,47 @@
 package drill
 
 import (
+	"cmp"
 	"slices"
 
-	"rhid/cluster"
 	"rhid/internal/api/control"
 	"rhid/internal/failover/override"
+	"rhid/internal/sys/prose"
 	"rhid/services"
 )
 
 // turn is one drill of the rotation. A node fails, and each of its services goes to the standby in a given place.
-// The standbys before that place fail for those services too, because otherwise only first standbys would ever be tested.
+// Places follow the takeover order and ignore health, so a standby that drops out does not shift the others' turns.
 type turn struct {
-	subject  string
-	standby  int // counted from 1
-	failures []services.Failure
+	subject string
+	standby int // counted from 1
 }
 
-// LastTurn returns the latest drill of the rotation among records, which are sorted oldest first, or nil.
-func LastTurn(records []Record) *Record {
-	for _, record := range slices.Backward(records) {
-		if record.Standby > 0 {
-			return &record
-		}
-	}
-	return nil
-}
-
-// startNext plans the turn after the last one, or that one again if it has failed. It passes over the turns that are
-// refused, such as that of a node which announces nothing.
-func (p *Planner) startNext(r control.DrillRequest) (cluster.Intent, string, error) {
+// planNext plans the turn after the last one, whether or not that has passed. It passes over the turns that cannot run,
+// and names their standbys in the drill that it returns.
+func (p *Planner) planNext() (*spec, error) {
 	if err := p.requireCalmCluster(); err != nil {
-		return cluster.Intent{}, "", err
+		return nil, err
 	}
 	turns := p.rotation()
-	first := p.dueTurn(turns)
+	first := 0
+	if last := lastTurn(p.History); last >= 0 { // The rotation begins again if that turn no longer exists.
+		first = slices.Index(turns, p.History[last].turn()) + 1
+	}
+	var untested []control.DrillUntested
 	for _, next := range slices.Concat(turns[first:], turns[:first]) {
-		r.Subject = next.subject
-		if intent, id, err := p.plan(r, next.failures, next.standby); err == nil {
-			return intent, id, nil
+		s, passedOver := p.planTurn(next)
+		untested = append(untested, passedOver...)
+		if s != nil {
+			s.Untested = untested
+			return s, nil
 		}
 	}
-	return cluster.Intent{}, "", override.Refuse("no node can be drilled without losing a service; see rhid plan --each node")
-}
-
-// dueTurn returns the index at which the rotation continues. It begins again if the last turn no longer exists.
-func (p *Planner) dueTurn(turns []turn) int {
-	last := p.LastTurn
-	if last == nil {
-		return 0
+	refusal := "no node can be drilled without losing a service"
+	if untested != nil {
+		refusal += "; not tested: " + prose.List(untested, maxUntested)
 	}
-	at := slices.IndexFunc(turns, func(t turn) bool { return t.subject == last.Report.Subject && t.standby == last.Standby })
-	if at >= 0 && last.Report.Failed() {
-		return at
-	}
-	return at + 1
+	return nil, override.Refuse("%s; see rhid plan --each node", refusal)
 }
 
 // rotation returns the turns in order: every node with its first standbys, then with its second ones, and so on.
@@ -62,46 +49,94 @@ func (p *Planner) rotation() []turn {
 	var turns []turn
 	for standby := 1; standby < len(p.Node.Model.Nodes); standby++ {
 		for _, node := range p.Node.Model.Nodes {
-			if t, exists := p.turnOf(node.Name, standby); exists {
-				turns = append(turns, t)
-			}
+			turns = append(turns, turn{subject: "node:" + node.Name, standby: standby})
 		}
 	}
 	return turns
 }
 
-// turnOf returns a node's turn for the standbys in one place. A service that has fewer standbys goes to its last one.
-// The first turn of a node always exists, because other active nodes or DNS may take over in place of a standby.
-func (p *Planner) turnOf(node string, standby int) (t turn, exists bool) {
-	t = turn{subject: "node:" + node, standby: standby, failures: []services.Failure{{Kind: "node", Name: node}}}
-	exists = standby == 1
-	for _, service := range p.Inputs.Services {
-		standbys := standbysOf(&p.Services[service.Name].Plan, node)
+// planTurn returns the drill of a turn, or nil if it is refused or would test nothing, and the standbys that it cannot test.
+func (p *Planner) planTurn(t turn) (s *spec, untested []control.DrillUntested) {
+	node := services.ParseSubject(t.subject).Name
+	failures := []services.Failure{{Kind: "node", Name: node}}
+	var due []takeover
+	for i := range p.Inputs.Services {
+		service := &p.Inputs.Services[i]
+		plan := &p.Services[service.Name].Plan
+		standbys := standbysOf(plan, node, service.PerSite)
 		if len(standbys) == 0 {
 			continue
 		}
-		exists = exists || len(standbys) >= standby
-		for _, earlier := range standbys[:min(standby, len(standbys))-1] {
-			t.failures = append(t.failures, services.Failure{Kind: "service", Name: service.Name, Node: earlier})
+		standby := &standbys[min(t.standby, len(standbys))-1] // A service that has fewer standbys goes to its last one.
+		obstacle := obstacleOf(standby)
+		if obstacle == "" {
+			failures = append(failures, failRivals(plan, standbys, standby)...)
+		}
+		switch {
+		case t.standby > len(standbys):
+		case obstacle == "":
+			due = append(due, takeover{service: service.Name, standby: standby.Node})
+		default:
+			untested = append(untested, control.DrillUntested{Service: service.Name, Node: standby.Node, Reason: obstacle})
 		}
 	}
-	return t, exists
+	// Other active nodes or DNS may take over in place of a standby. The first turn of a node tests that.
+	isUseful := t.standby == 1 && len(due)+len(untested) == 0
+	s, err := p.plan(t.subject, failures)
+	for _, each := range due {
+		if err == nil && s.tests(each) {
+			isUseful = true
+		} else {
+			untested = append(untested, control.DrillUntested{Service: each.service, Node: each.standby, Reason: services.CodeBetterNode})
+		}
+	}
+	if err != nil || !isUseful {
+		return nil, untested
+	}
+	s.Standby = t.standby
+	return s, untested
 }
 
-// standbysOf returns the nodes that could take a service over from node, best first. There are none unless node is active.
-func standbysOf(d *services.Decision, node string) []string {
-	var standbys []string
-	isActive := false
-	for _, c := range d.Candidates {
-		switch {
-		case c.Node == node:
-			isActive = c.Chosen
-		case !c.Chosen && c.Alive && c.Fitness >= services.Trial && !c.IsDrained():
-			standbys = append(standbys, c.Node)
-		}
-	}
-	if !isActive {
+// standbysOf returns a node's standbys for a service, in the takeover order. There are none unless the node is active.
+func standbysOf(d *services.Decision, node string, perSite bool) []services.Candidate {
+	active := d.Candidate(node)
+	if !active.Chosen {
 		return nil
 	}
+	standbys := slices.DeleteFunc(slices.Clone(d.Candidates), func(c services.Candidate) bool {
+		return c.Chosen || (perSite && c.Site != active.Site)
+	})
+	slices.SortFunc(standbys, func(a, b services.Candidate) int { return cmp.Compare(a.Place, b.Place) })
 	return standbys
+}
+
+// obstacleOf says why clients must not be sent to a standby for a test, or returns "".
+func obstacleOf(c *services.Candidate) services.Code {
+	switch {
+	case !c.Alive:
+		return services.CodeNodeAbsent
+	case c.IsDrained():
+		return services.CodeDrained
+	case c.IsBlocked():
+		return services.CodeBlocked
+	case !canTakeOver(c):
+		return cmp.Or(c.Reason.Code, services.CodeNotChecked)
+	}
+	return ""
+}
+
+// failRivals fails a service on the standbys that would win against the tested one: those that are earlier in the
+// takeover order, and those that the election prefers now, as it does while the tested one is in a hold-down.
+func failRivals(d *services.Decision, standbys []services.Candidate, tested *services.Candidate) (failures []services.Failure) {
+	position := func(node string) int {
+		return slices.IndexFunc(d.Candidates, func(c services.Candidate) bool { return c.Node == node })
+	}
+	for i := range standbys {
+		rival := &standbys[i]
+		isPreferred := rival.Fitness > tested.Fitness || position(rival.Node) < position(tested.Node)
+		if canTakeOver(rival) && (rival.Place < tested.Place || isPreferred) {
+			failures = append(failures, services.Failure{Kind: "service", Name: d.Service, Node: rival.Node})
+		}
+	}
+	return failures
 }

@@ -1,0 +1,161 @@
+package drill
+
+import (
+	"slices"
+
+	"rhid/internal/api/control"
+	"rhid/internal/config"
+	"rhid/internal/failover/override"
+	"rhid/internal/sys/prose"
+	"rhid/services"
+)
+
+// This file draws conclusions from the stored reports, which are sorted oldest first: where the rotation stands, and
+// which drills have failed and have not passed since.
+
+const maxRecords = 20
+
+// takeover is the move of a service to one standby, which is what a drill proves.
+type takeover struct{ service, standby string }
+
+func (s *spec) tests(t takeover) bool {
+	return slices.Contains(s.Successors[t.service].Standbys, t.standby)
+}
+
+func (r *Record) turn() turn { return turn{subject: r.Report.Subject, standby: r.Standby} }
+
+func (r *Record) tests(t takeover) bool {
+	return slices.ContainsFunc(r.Report.Services, func(s control.DrillService) bool {
+		return s.Service == t.service && slices.Contains(s.Standbys, t.standby)
+	})
+}
+
+// needsAlarm reports a failure that must not be forgotten. Nobody may have watched a drill of the rotation, and the
+// fault of a standby outlasts any drill.
+func (r *Record) needsAlarm() bool {
+	return r.Report.Failed() && (r.Standby > 0 || r.Report.StandbyFailures() != "")
+}
+
+// failedTakeovers returns the takeovers whose standby has failed, or all of them if the drill has failed otherwise.
+func (r *Record) failedTakeovers() (failed []takeover) {
+	blamesStandby := r.Report.StandbyFailures() != ""
+	for i := range r.Report.Services {
+		if s := &r.Report.Services[i]; s.StandbyFault != "" || !blamesStandby {
+			for _, standby := range s.Standbys {
+				failed = append(failed, takeover{service: s.Service, standby: standby})
+			}
+		}
+	}
+	return failed
+}
+
+// Append adds a report to the history. It drops the oldest one beyond the limit, but never the rotation's position.
+func Append(history []Record, record *Record) []Record {
+	history = append(slices.Clone(history), *record)
+	if len(history) <= maxRecords {
+		return history
+	}
+	if lastTurn(history) == 0 {
+		return slices.Delete(history, 1, 2)
+	}
+	return history[1:]
+}
+
+// lastTurn returns the index of the latest drill that has advanced the rotation, or -1.
+func lastTurn(history []Record) int {
+	for i := len(history) - 1; i >= 0; i-- {
+		if history[i].Standby > 0 && !history[i].Retry {
+			return i
+		}
+	}
+	return -1
+}
+
+// Failure is a drill that has failed, and that no later drill has made up for.
+type Failure struct {
+	*Record
+
+	unproven []takeover // empty if the drill had no standby
+}
+
+// OpenFailures returns the drills for which drill-failed is raised, oldest first. A later drill of the same standby ends
+// a failure if it passes, and replaces it if it raises the alarm itself. The removal of that standby ends it too.
+func OpenFailures(history []Record, cfg *config.Config) (open []Failure) {
+	for i := range history {
+		record := &history[i]
+		if !record.needsAlarm() {
+			continue
+		}
+		isRepeated := func(repeats func(*Record) bool) bool {
+			return slices.ContainsFunc(history[i+1:], func(later Record) bool {
+				return repeats(&later) && (!later.Report.Failed() || later.needsAlarm())
+			})
+		}
+		failed := record.failedTakeovers()
+		if failed == nil {
+			_, exists := cfg.Node(services.ParseSubject(record.Report.Subject).Name)
+			if exists && !isRepeated(func(later *Record) bool { return later.turn() == record.turn() }) {
+				open = append(open, Failure{Record: record})
+			}
+			continue
+		}
+		failed = slices.DeleteFunc(failed, func(t takeover) bool {
+			return !isConfigured(cfg, t) || isRepeated(func(later *Record) bool { return later.tests(t) })
+		})
+		if len(failed) > 0 {
+			open = append(open, Failure{Record: record, unproven: failed})
+		}
+	}
+	return open
+}
+
+func isConfigured(cfg *config.Config, t takeover) bool {
+	parts := cfg.Parts()
+	for i := range parts {
+		if parts[i].Name == t.service {
+			return slices.Contains(parts[i].Order, t.standby)
+		}
+	}
+	return false
+}
+
+// planRetry plans the oldest failed drill again that can run now. It does not move the rotation.
+func (p *Planner) planRetry() (*spec, error) {
+	if err := p.requireCalmCluster(); err != nil {
+		return nil, err
+	}
+	open := OpenFailures(p.History, p.Node.Config())
+	if open == nil {
+		return nil, override.Refuse("%s knows of no failed drill to repeat; run this on the node that raises drill-failed", p.Node.Self())
+	}
+	for _, failure := range open {
+		if s := p.planAgain(failure.Record); s != nil && (failure.unproven == nil || slices.ContainsFunc(failure.unproven, s.tests)) {
+			s.Retry = true
+			return s, nil
+		}
+	}
+	return nil, override.Refuse("the drill of %s cannot be repeated now: %s", open[0].Report.Subject, p.whyNotRepeated(open[0]))
+}
+
+// planAgain plans a finished drill for the present state of the cluster. It returns nil if that is refused.
+func (p *Planner) planAgain(record *Record) *spec {
+	if record.Standby > 0 {
+		s, _ := p.planTurn(record.turn())
+		return s
+	}
+	if s, err := p.planSubject(record.Report.Subject); err == nil {
+		return s
+	}
+	return nil
+}
+
+func (p *Planner) whyNotRepeated(failure Failure) string {
+	for _, t := range failure.unproven {
+		standby := p.Services[t.service].Plan.Candidate(t.standby)
+		if obstacle := obstacleOf(&standby); obstacle != "" {
+			untested := control.DrillUntested{Service: t.service, Node: t.standby, Reason: obstacle}
+			return prose.Join(" until ", "it would not test "+untested.String(), standby.Remedy)
+		}
+	}
+	return "it would not move the same services to the same nodes; see rhid status"
+}
