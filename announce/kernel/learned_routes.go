@@ -54,6 +54,14 @@ func (w *World) Alone() []readback.Alone {
 	})
 }
 
+// Unready returns the routing daemons that have no usable adjacency, also while it is too early for Alone to list them.
+func (w *World) Unready() []readback.Alone {
+	if w.back == nil {
+		return nil
+	}
+	return w.back.Unready()
+}
+
 // Sighted receives a value when Sightings may have changed for a VIP, or Alone has.
 func (w *World) Sighted() <-chan struct{} { return w.seen.changed }
 

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"rhid/announce/kernel/readback"
 	"rhid/checks"
 	"rhid/internal/api/control"
 	"rhid/internal/api/controlhttp"
@@ -106,6 +107,9 @@ func (p *hostSystem) describe(s *report.Snapshot, world Kernel) {
 	}
 	s.Unread = s.Model.Backends.Unread()
 	s.Alone = world.Alone()
+	if daemons, ok := world.(interface{ Unready() []readback.Alone }); ok {
+		s.Unready = daemons.Unready()
+	}
 	s.Alarms = append(s.Alarms, p.watch.alarms(h, p.log)...)
 	// openKernel refuses to start with marks that another daemon shares, so only a reload can lead to this alarm.
 	marks, ok := world.(interface{ SharedMarks() error })

@@ -44,14 +44,19 @@ func (a Alone) Affects(p netip.Prefix) bool {
 }
 
 // Alone returns the processes that cannot export, for the families that no other routing daemon exports.
-func (r *Readback) Alone() []Alone {
+func (r *Readback) Alone() []Alone { return r.faults((*process).exportFault) }
+
+// Unready is Alone for the processes whose adjacency may still be being set up, so that its lack is no fault yet.
+func (r *Readback) Unready() []Alone { return r.faults((*process).unfinishedSetup) }
+
+func (r *Readback) faults(faultOf func(*process) (Alone, bool)) []Alone {
 	var all []Alone
 	noIPv4 := true
 	noIPv6 := true
 	for _, d := range r.Daemons {
 		var ipv4, ipv6 bool
 		for _, p := range d.processes {
-			if fault, ok := p.exportFault(); ok {
+			if fault, ok := faultOf(p); ok {
 				all = addFault(all, fault)
 				ipv4 = ipv4 || fault.IPv4
 				ipv6 = ipv6 || fault.IPv6
@@ -94,6 +99,20 @@ func (p *process) exportFault() (Alone, bool) {
 	case p.links.isFault() && p.faultLocked() == "":
 		return Alone{Name: p.name, IPv4: p.ipv4, IPv6: p.ipv6, Since: p.links.unlinkedSince, Reason: Unlinked}, true
 	case p.setupOverdue && p.faultLocked() == "" && (p.ipv4 || p.ipv6):
+		return Alone{Name: p.name, IPv4: p.ipv4, IPv6: p.ipv6, Since: p.emptySince, Reason: NeverAdjacent}, true
+	}
+	return Alone{}, false
+}
+
+// unfinishedSetup reports a process that has no usable adjacency, however briefly.
+func (p *process) unfinishedSetup() (Alone, bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	switch {
+	case p.faultLocked() != "":
+	case !p.links.unlinkedSince.IsZero():
+		return Alone{Name: p.name, IPv4: p.ipv4, IPv6: p.ipv6, Since: p.links.unlinkedSince, Reason: Unlinked}, true
+	case !p.emptySince.IsZero() && (p.ipv4 || p.ipv6):
 		return Alone{Name: p.name, IPv4: p.ipv4, IPv6: p.ipv6, Since: p.emptySince, Reason: NeverAdjacent}, true
 	}
 	return Alone{}, false

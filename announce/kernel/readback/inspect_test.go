@@ -78,13 +78,16 @@ func TestNoAdjacencyFromTheStart(t *testing.T) {
 		if a, alone := answer(), r.Alone(); a.Full != 0 || len(alone) != 0 {
 			t.Errorf("while the adjacency may still form: %+v, %+v", a, alone)
 		}
+		if unready := r.Unready(); len(unready) != 1 {
+			t.Errorf("unready while the adjacency may still form: %+v", unready)
+		}
 		<-time.After(adjacencySetupTime + 1500*time.Millisecond)
 		if alone := r.Alone(); len(alone) != 1 || alone[0].Reason != NeverAdjacent {
 			t.Errorf("afterwards: %+v", alone)
 		}
 		d.set(func() { d.adjacencies = neighbours(0) })
 		<-time.After(2 * time.Second)
-		if alone := r.Alone(); len(alone) != 0 {
+		if alone := append(r.Alone(), r.Unready()...); len(alone) != 0 {
 			t.Errorf("with an adjacency: %+v", alone)
 		}
 	})

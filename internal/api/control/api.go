@@ -106,6 +106,8 @@ type Status struct {
 
 	Groups []Group `json:"groups,omitempty"` // configured groups of services
 
+	Obstacles []Obstacle `json:"obstacles,omitempty"` // why nodes could not take a service over
+
 	DNS *DNS `json:"dns,omitempty"` // with a dns section
 
 	Shadow *Shadow `json:"shadow,omitempty"` // in shadow mode, where verdicts and holders are hypothetical

@@ -18,6 +18,7 @@ type Source interface {
 	// Events returns the events after sequence number since, oldest first. If there are none, it waits for one until ctx ends.
 	Events(ctx context.Context, since uint64) ([]Event, error)
 	Held(ctx context.Context, since time.Time) ([]Held, error)
+	RecentOutages(ctx context.Context, since time.Time) ([]ServiceOutage, error)
 	Checks(ctx context.Context, of, node string) ([]CheckState, error)
 	TestCheck(ctx context.Context, name string) ([]CheckTest, error)
 	Preview(ctx context.Context, configuration string) (services.Outlook, error)

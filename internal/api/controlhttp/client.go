@@ -175,7 +175,8 @@ func ask[T any](ctx context.Context, c *Client, method, path string, body io.Rea
 	case resp.StatusCode == http.StatusOK:
 		err = json.Unmarshal(oneLine(text), &out)
 	case resp.StatusCode == http.StatusNotFound && !json.Valid(text):
-		return out, fmt.Errorf("the daemon does not support %s, so nothing was done: restart it with this version of rhid", req.URL.Path)
+		advice := fmt.Sprintf("the daemon does not support %s, so nothing was done: restart it with this version of rhid", req.URL.Path)
+		return out, &answerError{advice, http.StatusNotImplemented}
 	default:
 		err = json.Unmarshal(text, &p)
 	}
@@ -202,6 +203,8 @@ func (e *answerError) Unwrap() error {
 		return control.ErrNotFound
 	case http.StatusBadGateway:
 		return control.ErrAway
+	case http.StatusNotImplemented:
+		return errors.ErrUnsupported
 	default:
 		return nil
 	}

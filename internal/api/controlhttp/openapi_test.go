@@ -35,6 +35,7 @@ func queryParameters() map[string][]queryParameter {
 		"/v1/events":          {{"since", "0", "number of the last event that is known"}, {"wait", "20s", "how long to wait for the first"}},
 		"/v1/drill":           {{"id", "20261225-101500.000-lb-1", "a drill; by default the latest"}},
 		"/v1/held":            {{"since", "24h", "how far back"}},
+		"/v1/outages":         {{"since", "10m", "how far back"}},
 		"/v1/checks":          {{"of", "atm", "a service"}, {"node", "lb-1", "the host that is asked; by default this one"}},
 		"/v1/foresee":         {{"fail", "node:lb-1", "node:NAME, site:NAME or service:NAME@NODE; may be repeated"}},
 	}

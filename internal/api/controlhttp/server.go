@@ -166,13 +166,8 @@ func handleReadOnly(handle route, src control.Source) {
 		return src.Explain(r.Context(), r.PathValue("name"))
 	})
 	handle("GET /v1/events", func(r *http.Request) (any, error) { return events(r, src) })
-	handle("GET /v1/held", func(r *http.Request) (any, error) {
-		d, err := duration.Parse(r.URL.Query().Get("since"))
-		if err != nil {
-			return nil, &badRequest{"since: " + err.Error()}
-		}
-		return src.Held(r.Context(), time.Now().Add(-d))
-	})
+	handle("GET /v1/held", withSince(func(ctx context.Context, since time.Time) (any, error) { return src.Held(ctx, since) }))
+	handle("GET /v1/outages", withSince(func(ctx context.Context, since time.Time) (any, error) { return src.RecentOutages(ctx, since) }))
 	handle("GET /v1/checks", func(r *http.Request) (any, error) {
 		q := r.URL.Query()
 		return src.Checks(r.Context(), q.Get("of"), q.Get("node"))
@@ -180,6 +175,17 @@ func handleReadOnly(handle route, src control.Source) {
 	handle("GET /v1/foresee", func(r *http.Request) (any, error) {
 		return src.Foresee(r.Context(), r.URL.Query()["fail"])
 	})
+}
+
+// withSince passes the time that lies ?since=DURATION ago to f.
+func withSince(f func(context.Context, time.Time) (any, error)) func(*http.Request) (any, error) {
+	return func(r *http.Request) (any, error) {
+		d, err := duration.Parse(r.URL.Query().Get("since"))
+		if err != nil {
+			return nil, &badRequest{"since: " + err.Error()}
+		}
+		return f(r.Context(), time.Now().Add(-d))
+	}
 }
 
 // withBody passes the decoded JSON body of a request to f.

@@ -53,6 +53,10 @@ func (s *source) Held(context.Context, time.Time) ([]control.Held, error) {
 	return []control.Held{}, nil
 }
 
+func (s *source) RecentOutages(context.Context, time.Time) ([]control.ServiceOutage, error) {
+	return []control.ServiceOutage{}, nil
+}
+
 func (s *source) ReloadWith(context.Context, control.ReloadRequest) (control.ReloadResult, error) {
 	return control.ReloadResult{}, errors.New("rhid.yaml:3:1: wrong")
 }

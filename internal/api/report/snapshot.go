@@ -50,6 +50,7 @@ type Snapshot struct {
 	Host                 []string         // problems with the host's settings
 	Unread               []string         // OSPF daemons whose VIP routes are not read back
 	Alone                []readback.Alone // OSPF daemons that are down or have no neighbour left
+	Unready              []readback.Alone // OSPF daemons without a usable adjacency, however briefly
 	Alarms               []control.Alarm  // raised by other components
 	PeerAlarms           []control.Alarm  // that only another node can detect; each has its Node
 	DriftSince           time.Time        // when a peer's configuration began to differ

@@ -42,6 +42,7 @@ func (s *Snapshot) ownStatus() control.Status {
 	for i := range s.Services {
 		name := s.Services[i].Model.Name
 		out.Services = append(out.Services, s.service(&s.Services[i], vips[name]))
+		out.Obstacles = append(out.Obstacles, s.obstacles(&s.Services[i])...)
 		delete(vips, name)
 	}
 	for name, left := range vips { // no longer configured, still being withdrawn

@@ -1,0 +1,52 @@
+package daemon
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"rhid/internal/api/control"
+	"rhid/internal/audit/journal"
+	"rhid/internal/sys/async"
+)
+
+// The journal has the end of an outage a few seconds after the status shows it.
+const (
+	journalLag   = 4 * time.Second
+	journalRetry = 500 * time.Millisecond
+)
+
+// RecentOutages returns what the clients of the configured services have suffered since a time. If a service works again
+// and its outage has no end yet, it waits briefly for that record, because the outage would otherwise seem to go on.
+func (q *queries) RecentOutages(ctx context.Context, since time.Time) ([]control.ServiceOutage, error) {
+	if q.journal.kept == nil {
+		return []control.ServiceOutage{}, nil
+	}
+	for deadline := time.Now().Add(journalLag); ; {
+		status, err := q.Status(ctx)
+		if err != nil {
+			return nil, err
+		}
+		q.journals.Fetch(ctx)
+		outages := status.OwnOutages(outagesSince(q.journal.kept.Recent(), since, time.Now()))
+		lacksEnd := func(o control.ServiceOutage) bool {
+			return o.Ongoing && slices.ContainsFunc(status.Services, func(s control.Service) bool {
+				return s.Name == o.Service && !s.Delivered().Fails()
+			})
+		}
+		if !slices.ContainsFunc(outages, lacksEnd) || time.Now().After(deadline) || !async.Sleep(ctx, journalRetry) {
+			return outages, nil
+		}
+	}
+}
+
+func outagesSince(records []journal.Record, since, now time.Time) (all []control.ServiceOutage) {
+	for _, service := range journal.AvailabilityOf(records, since, now) {
+		for _, p := range service.Outages {
+			all = append(all, control.ServiceOutage{
+				Service: service.Service, From: p.From, Seconds: p.Seconds, Ongoing: !p.To.Before(now), Node: p.Node, Cause: p.Cause,
+			})
+		}
+	}
+	return all
+}
