@@ -238,10 +238,8 @@ func (f *fleet) resize() {
 		}
 		f.op.run("rhid keys rotate")
 		misconfigured := strings.Replace(whole, "address: 10.1.0.14}", "address: 10.1.0.14, asn: 65011}", 1)
-		f.fail(misconfigured, "rhid.yaml --wait 8s", "node lb-4: there is no session", "every node is back")
-		if f.wantEverywhere(f.hosts[:3]...); last.ask("systemctl is-active rhid") != "inactive" {
-			f.t.Error("the new node runs after the rollback")
-		}
+		f.fail(misconfigured, "rhid.yaml --wait 8s", "lb-4: started, but not verified", "lb-4 has no session with router")
+		f.succeed(f.config, "--yes") // The change has stayed, so this removes the node again.
 		if out := f.succeed(whole, "--yes"); !strings.Contains(out, "4. lb-4: install and start") {
 			f.t.Error("the new node is not the last")
 		}

@@ -36,7 +36,7 @@ func (a *overrideFlags) command(
 		if err != nil {
 			return err
 		}
-		return a.send(cmd, i)
+		return withReport(cmd, func(report *CommandReport) error { return a.send(cmd, i, report) })
 	}
 	if names != nil {
 		cmd.ValidArgsFunction = completeArgument(names)
@@ -46,10 +46,10 @@ func (a *overrideFlags) command(
 	if lasting {
 		cmd.Flags().DurationVar(&a.last, "for", 0, "duration of the override; until cleared by default")
 	}
-	return withSocketFlag(cmd)
+	return withOutputFlag(withSocketFlag(cmd))
 }
 
-func (a *overrideFlags) send(cmd *cobra.Command, i control.Intent) error {
+func (a *overrideFlags) send(cmd *cobra.Command, i control.Intent, report *CommandReport) error {
 	i.Why = a.why
 	i.For = checks.Millis(a.last)
 	a.wait = cmp.Or(a.wait, a.waitConnections)
@@ -72,6 +72,7 @@ func (a *overrideFlags) send(cmd *cobra.Command, i control.Intent) error {
 	if err := warnOfFullSuccessors(cmd, i, a.asks); err != nil {
 		return err
 	}
+	began := time.Now()
 	if err := c.Intend(cmd.Context(), i); err != nil {
 		return err
 	}
@@ -80,31 +81,44 @@ func (a *overrideFlags) send(cmd *cobra.Command, i control.Intent) error {
 	} else {
 		err = printSet(cmd, c, i)
 	}
-	if err != nil || a.wait == 0 {
+	if err != nil {
 		return err
 	}
-	w := waiter{client: c, before: &before, subject: i.Subject, target: i.Arg, drain: i.Kind == "drain" && !i.Clear}
-	w.shift = i.Kind == control.KindShift
-	w.failback = i.Kind == "failback"
+	w := waiter{
+		client: c, before: &before, subject: i.Subject, target: i.Arg,
+		drain: i.Kind == "drain" && !i.Clear, undrain: i.Kind == "drain" && i.Clear,
+		shift: i.Kind == control.KindShift, failback: i.Kind == "failback",
+	}
+	if a.wait == 0 {
+		report.Obstacles = w.warnOfObstacles(cmd)
+		return nil
+	}
+	report.Result, err = a.awaitEffect(cmd, &w)
+	report.Obstacles = w.obstacles()
+	report.Outages = outagesSince(cmd, c, &before, began)
+	if subject := newScope(&before, i.Subject); i.Kind == "drain" && subject.nodes == nil { // The operator has chosen that outage.
+		report.Outages = slices.DeleteFunc(report.Outages, func(o control.ServiceOutage) bool { return subject.hasService(o.Service) })
+	}
+	return err
+}
+
+// awaitEffect waits for an override, prints the active nodes, and returns the command's last line.
+func (a *overrideFlags) awaitEffect(cmd *cobra.Command, w *waiter) (string, error) {
 	failure := ": not done"
 	if w.drain {
 		failure = ": not safe to stop"
 	}
-	result, err := w.wait(cmd, a.wait, i.Subject+failure)
-	if err != nil {
-		return err
+	result, err := w.wait(cmd, a.wait, w.subject+failure)
+	if err == nil && w.drain {
+		err = w.finishDrain(cmd, a.waitConnections)
 	}
-	out := cmd.OutOrStdout()
-	if w.drain {
-		if err := w.finishDrain(cmd, a.waitConnections); err != nil {
-			return err
-		}
+	if err != nil {
+		return "", err
 	}
 	for _, s := range w.affected {
-		fmt.Fprintf(out, "%s: announced by %s\n", s.Name, cmp.Or(strings.Trim(holderNames(s.Holders), "-"), "nobody"))
+		fmt.Fprintf(cmd.OutOrStdout(), "%s: announced by %s\n", s.Name, cmp.Or(strings.Trim(holderNames(s.Holders), "-"), "nobody"))
 	}
-	fmt.Fprintln(out, result)
-	return nil
+	return result.String(), nil
 }
 
 // isClearedBy reports whether request i clears the override have.

@@ -62,6 +62,7 @@ func printed() []struct {
 		{"rhid audit availability", AvailabilityReport{}},
 		{"rhid doctor", control.Diagnosis{}},
 		{"rhid cleanup", cleanupReport{}},
+		{"rhid drain, undrain, switch, failback, reload, rollout", CommandReport{}},
 		{"POST /v1/intents", control.Intent{}},
 		{"POST /v1/reports", control.Report{}},
 	}

@@ -29,6 +29,7 @@ type fakePair struct {
 	mu      sync.Mutex
 	intents []control.Intent
 	events  []control.Event
+	outages []control.ServiceOutage
 }
 
 func (m *fakePair) Intend(_ context.Context, i control.Intent) error {
@@ -79,6 +80,10 @@ func (m *fakePair) Explain(ctx context.Context, name string) (control.Explanatio
 
 func (m *fakePair) Events(_ context.Context, since uint64) ([]control.Event, error) {
 	return m.events[since:], nil
+}
+
+func (m *fakePair) RecentOutages(context.Context, time.Time) ([]control.ServiceOutage, error) {
+	return m.outages, nil
 }
 
 func (m *fakePair) ReloadWith(context.Context, control.ReloadRequest) (control.ReloadResult, error) {

@@ -53,7 +53,7 @@ func newReloadCmd() *cobra.Command {
 			if cmd.Flags().Changed("confirm") && request.ConfirmWithin <= max(wait, 0) {
 				return usagef("--confirm %s: must be positive and longer than --wait, for example 2m", request.ConfirmWithin)
 			}
-			return reload(cmd, request, wait)
+			return withReport(cmd, func(report *CommandReport) error { return reload(cmd, request, wait, report) })
 		},
 	})
 	cmd.Flags().BoolVar(&dry, "dry-run", false, "only show what would move, or why it would be refused")
@@ -61,10 +61,10 @@ func newReloadCmd() *cobra.Command {
 	cmd.Flags().BoolVar(&request.Yes, "yes", false, "confirm the removals, if the running configuration has confirm_removals")
 	cmd.Flags().DurationVar(&wait, "wait", 0, "wait this long for every service to be announced as configured")
 	cmd.Flags().DurationVar(&request.ConfirmWithin, "confirm", 0, "roll back unless rhid confirm follows within this time")
-	return cmd
+	return withOutputFlag(cmd)
 }
 
-func reload(cmd *cobra.Command, request control.ReloadRequest, wait time.Duration) error {
+func reload(cmd *cobra.Command, request control.ReloadRequest, wait time.Duration, report *CommandReport) error {
 	c := client(cmd)
 	out := cmd.OutOrStdout()
 	before, err := c.Status(cmd.Context())
@@ -76,6 +76,7 @@ func reload(cmd *cobra.Command, request control.ReloadRequest, wait time.Duratio
 			return err
 		}
 	}
+	began := time.Now()
 	result, err := c.ReloadWith(cmd.Context(), request)
 	if err != nil {
 		return err
@@ -104,8 +105,9 @@ func reload(cmd *cobra.Command, request control.ReloadRequest, wait time.Duratio
 	w := waiter{client: c, before: &before, subject: "cluster"}
 	verified, err := w.wait(cmd, wait, "not every service is announced as configured")
 	if err == nil {
-		fmt.Fprintln(out, verified)
+		report.Result = verified.String()
 	}
+	report.Outages = outagesSince(cmd, c, &before, began)
 	return err
 }
 

@@ -42,7 +42,8 @@ func newRolloutCmd() *cobra.Command {
 applies it node by node, standbys first. Each step waits until the services are
 verified. At the first harm every node returns to its previous file; if this
 command is killed, the nodes do that by themselves. A new service that is not
-reached stays configured, and the exit status is 1.
+reached stays configured, and the exit status is 1. So does a new or restarted
+node that could not take over.
 
 It copies included files, DNS client files and templates, and gives a node the
 secrets and certificates that it lacks. It starts new nodes, stops removed ones,
@@ -83,7 +84,7 @@ and drains a node around a restart. It logs in to each node's address.`,
 	f.StringSliceVar(&r.ReplaceSecrets, "replace-secrets", nil, "give this `node` the changed secrets and certificates that are beside FILE")
 	f.StringVar(&r.Why, "why", "", "the reason or change number, for the history and the journal")
 	f.BoolVar(&flags.yes, "yes", false, "do not ask before removing a service, a VIP or a node")
-	return cmd
+	return withOutputFlag(cmd)
 }
 
 func rolloutFile(args []string) string {
@@ -113,6 +114,10 @@ func rollOutStored(cmd *cobra.Command, r *rollout.Rollout, flags *rolloutFlags) 
 }
 
 func runRollout(cmd *cobra.Command, r *rollout.Rollout, flags *rolloutFlags, name string) error {
+	return withReport(cmd, func(report *CommandReport) error { return rollOut(cmd, r, flags, name, report) })
+}
+
+func rollOut(cmd *cobra.Command, r *rollout.Rollout, flags *rolloutFlags, name string, report *CommandReport) error {
 	p := newPage(cmd)
 	waiting := progress{out: cmd.ErrOrStderr()}
 	r.Report = func(node, text string) { p.say("%s: %s", node, text) }
@@ -139,9 +144,12 @@ func runRollout(cmd *cobra.Command, r *rollout.Rollout, flags *rolloutFlags, nam
 		stop() // a second signal ends this command, and the nodes roll back by themselves
 		fmt.Fprintln(os.Stderr, "rhid: interrupted; the nodes are returning to their previous configuration")
 	})()
+	began := time.Now()
 	if err = r.Run(ctx); err == nil {
-		p.say("%s is in force on every running node%s", name, prefixed(" except ", strings.Join(plan.StillRunning, ", ")))
+		report.Result = name + " is in force on every running node" + prefixed(" except ", strings.Join(plan.StillRunning, ", "))
 	}
+	report.Obstacles = r.Obstacles()
+	report.Outages = r.Outages(began)
 	return err
 }
 

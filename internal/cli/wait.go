@@ -24,6 +24,7 @@ type waiter struct {
 	subject  string          // as in an intent
 	target   string          // the node or site:NAME of a switch
 	drain    bool            // wait only until the subject can be stopped
+	undrain  bool            // wait until the nodes of the subject could take over
 	shift    bool            // wait for the last step of a traffic shift
 	failback bool            // wait until the nodes that were held back have returned
 
@@ -54,7 +55,11 @@ func (w *waiter) wait(cmd *cobra.Command, limit time.Duration, failure string) (
 			return nil, err
 		}
 		now := time.Now()
-		if len(pending) > 0 {
+		hasTime := limit-now.Sub(began) > pollInterval
+		obstacles := w.obstacles()
+		awaitsNodes := slices.ContainsFunc(obstacles, w.failsOn) || (len(obstacles) > 0 && hasTime && now.Sub(began) < obstacleGrace)
+		if len(pending) > 0 || (awaitsNodes && len(w.undone) == 0) {
+			pending = append(control.DescribeObstacles(obstacles), pending...)
 			lastPending = now
 			reporter.report(pending, now)
 			return pending, nil
@@ -65,8 +70,9 @@ func (w *waiter) wait(cmd *cobra.Command, limit time.Duration, failure string) (
 		}
 		// The evidence lags behind the routes. Wait briefly for it, but never fail the command for its absence.
 		result = verify(w.affected)
+		result.unverified = append(control.DescribeObstacles(obstacles), result.unverified...)
 		mayChange := now.Sub(lastPending) < w.grace() || (w.failback && now.Sub(began) < failbackGrace)
-		if mayChange && limit-now.Sub(began) > pollInterval {
+		if mayChange && hasTime {
 			return []string{"neither probes nor clients have confirmed the routes yet"}, nil
 		}
 		return nil, nil

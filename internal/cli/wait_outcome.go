@@ -104,9 +104,13 @@ func (w *waiter) wasKeeping(service, node string) bool {
 }
 
 // unableToFailBack names the failed node that a service would return to, if a fail-back names the service and has not
-// moved it. A fail-back of all services asks only for the returns that are possible.
+// moved it. A fail-back of all services asks only for the returns that are possible. Only a daemon of 0.7.0 needs this,
+// because a later one lists the obstacles.
 func (w *waiter) unableToFailBack(ctx context.Context, s *control.Service) ([]string, error) {
 	hasFailed := func(node string) bool { return s.Roles[node] == control.RoleFailed }
+	if len(w.status.Obstacles) > 0 {
+		return nil, nil
+	}
 	if !w.failback || w.subject == "cluster" || w.hasMoved(s) || !slices.ContainsFunc(s.Election.Candidates, hasFailed) {
 		return nil, nil
 	}

@@ -80,6 +80,15 @@ func TestWaitFailsUnlessTheCommandHasItsEffect(t *testing.T) {
 	stillBroken.Services[0].Roles = map[string]control.Role{"a": control.RoleFailed}
 	handingOver := webAt("a", served)
 	handingOver.Services[0].Handovers = []control.Handover{{Node: "a"}}
+	withObstacle := func(node string, preferred bool) control.Status {
+		status := webAt("b", served)
+		reason := services.Reason{Code: services.CodeSteppedDown, Evidence: "broken"}
+		status.Obstacles = []control.Obstacle{{Service: "web", Node: node, Reason: reason, Preferred: preferred}}
+		return status
+	}
+	unable := withObstacle("a", true)
+	const cannot = "a cannot take over web: broken; repair that, and run rhid failback"
+	undrain := waiter{subject: "node:a", undrain: true}
 	type script = []control.Status // the first is from before the command
 	for name, tt := range map[string]struct {
 		w      waiter
@@ -103,6 +112,14 @@ func TestWaitFailsUnlessTheCommandHasItsEffect(t *testing.T) {
 		"fail-back to a failed node": {
 			waiter{subject: "service:web", failback: true}, script{stillBroken, stillBroken}, 0, "", "a cannot take it back: connection refused\n",
 		},
+		"undrain of an unable node":     {undrain, script{unable, unable}, 0, "", cannot + "\n"},
+		"undrain waits for the node":    {undrain, script{unable, unable, webAt("b", served)}, time.Minute, verified, ""},
+		"undrain beside an unable node": {undrain, script{unable, withObstacle("c", true)}, 0, verified, ""},
+		"drain of an unable node":       {drain, script{unable, unable}, 0, verified, ""},
+		"fail-back skips a node":        {failback, script{unable, unable}, 0, "unverified: " + cannot, ""},
+		"fail-back needs no standby":    {failback, script{unable, withObstacle("c", false)}, 0, verified, ""},
+		"fail-back to an unable node":   {waiter{subject: "service:web", failback: true}, script{unable, unable}, 0, "", cannot + "\n"},
+
 		"undrain is undone":          {waiter{subject: "node:a"}, script{webAt("b", served), webAt("b", served, "a")}, time.Minute, "", undone},
 		"reload is undone":           {reload, script{webAt("b", served), webAt("b", served, "a")}, time.Minute, "", undone},
 		"reload after a step-down":   {reload, script{webAt("b", served, "a"), webAt("b", served, "a")}, 0, verified, ""},

@@ -136,6 +136,8 @@ func (a *Agent) handle(ctx context.Context, r request) (answer reply, err error)
 		err = control.WithCode(errors.New("the node has not been inspected"), control.CodeFailed)
 	case r.Op == opStatus:
 		_, answer.Status, err = a.findDaemon(ctx)
+	case r.Op == opOutages:
+		answer.Outages, err = a.client(ctx).RecentOutages(ctx, r.Last)
 	case r.Op == opPreview && r.Plan != nil:
 		return a.previewRollout(ctx, r.Text, r.Plan)
 	case r.Op == opPreview:

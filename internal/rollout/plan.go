@@ -38,7 +38,8 @@ type node struct {
 	replacesCredentials bool
 	keepsTunnel         bool // The tunnel of keep_connections stays as it is.
 
-	status *control.Status // its latest status, after its step
+	status    *control.Status // its latest status, after its step
+	shortfall shortfall       // as of the end of its step
 }
 
 // Plan is what a rollout is going to do.

@@ -29,6 +29,7 @@ const (
 	opInspect  operation = "inspect"
 	opPreview  operation = "preview"
 	opStatus   operation = "status"
+	opOutages  operation = "outages"
 	opApply    operation = "apply"
 	opUndrain  operation = "undrain"
 	opCommit   operation = "commit"
@@ -51,6 +52,8 @@ type request struct {
 	Change   *change   `json:"change,omitempty"`
 
 	Plan *planRequest `json:"plan,omitempty"` // with a preview; an agent before 0.7.0 ignores it
+
+	Last time.Duration `json:"last_ns,omitempty"` // how far back the outages are wanted; the hosts' clocks may differ
 }
 
 // planRequest asks for the preview of a whole rollout, and not only of one reload.
@@ -73,6 +76,8 @@ type reply struct {
 	Base      *base             `json:"base,omitempty"` // what the node runs at a fetch
 
 	Resembles int `json:"resembles,omitempty"` // an earlier revision that is closer to the compared files than the running ones are
+
+	Outages []control.ServiceOutage `json:"outages,omitempty"`
 }
 
 // hostState is a node before the rollout.

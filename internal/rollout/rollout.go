@@ -96,10 +96,7 @@ func (r *Rollout) Run(ctx context.Context) error {
 	}
 	r.advanceBase()
 	r.reportFailbacks()
-	if r.unreached != nil {
-		return fmt.Errorf("%s is in force, but clients do not reach all that it adds:\n  %s", r.File, firstLines(r.unreached))
-	}
-	return nil
+	return r.shortcomings()
 }
 
 func (r *Rollout) commit() error {
@@ -187,14 +184,9 @@ func (r *Rollout) startCluster(ctx context.Context) error {
 		return err
 	}
 	for _, n := range r.nodes {
-		r.Report(n.Node, "started"+r.verdict())
+		r.Report(n.Node, "started"+r.verdict(n))
 	}
 	return nil
-}
-
-// verdict returns the end of a step's report, which says whether clients are shown to be served, or what is missing.
-func (r *Rollout) verdict() string {
-	return describeUnverified(r.expect(r.last).unverified(r.last.status))
 }
 
 func describeUnverified(all []*control.Service) string {
@@ -237,7 +229,7 @@ func (r *Rollout) verifyStep(ctx context.Context, n *node, note *string) (err er
 	if err := r.verify(ctx, n, want); err != nil {
 		return err
 	}
-	*note += r.verdict()
+	*note += r.verdict(n)
 	return nil
 }
 
@@ -248,11 +240,13 @@ func (r *Rollout) forgetDrain(removed *node) error {
 	return err
 }
 
-// verify waits until an expectation has held for a while.
+// verify waits until an expectation has held for a while. It also gives a node that has just started until the time limit to
+// become able to take over, but does not fail for that.
 func (r *Rollout) verify(ctx context.Context, n *node, want *expectation) error {
 	began := time.Now()
 	lastBad := began
 	lastServed := began
+	lastHarmless := began // Waiting for the node must not use up the time of a handover that begins meanwhile.
 	for {
 		answer, err := n.agent.call(request{Op: opStatus})
 		if err != nil {
@@ -266,16 +260,21 @@ func (r *Rollout) verify(ctx context.Context, n *node, want *expectation) error 
 		if len(outages) == 0 {
 			lastServed = now
 		}
+		n.shortfall = want.shortfall(answer.Status)
+		awaitsNode := !n.shortfall.isEmpty() && want.hasStarted(answer.Status) && now.Sub(began) <= r.Wait
+		if awaitsNode && len(all) == 0 {
+			lastHarmless = now
+		}
 		switch {
-		case len(all) == 0 && now.Sub(lastBad) >= cmp.Or(r.settle, settleTime):
+		case len(all) == 0 && !awaitsNode && now.Sub(lastBad) >= cmp.Or(r.settle, settleTime):
 			return nil
-		case len(all) == 0: // healthy, but not yet for settleTime
-		case now.Sub(lastServed) > outageLimit, now.Sub(began) > r.Wait:
-			return errors.New(firstLines(all))
+		case len(all) == 0 && !awaitsNode: // healthy, but not yet for settleTime
+		case now.Sub(lastServed) > outageLimit, now.Sub(lastHarmless) > r.Wait:
+			return r.failedStep(n, append(all, n.shortfall.sentences()...))
 		default:
 			lastBad = now
 			if now.Sub(began) > usualTime {
-				r.Waiting(all)
+				r.Waiting(append(all, n.shortfall.sentences()...))
 			}
 		}
 		if !async.Sleep(ctx, pollInterval) {

@@ -84,17 +84,21 @@ func (e *expectation) unmetPeers(now *control.Status) (pending []string) {
 	return pending
 }
 
+// unmetSessions lists the sessions that the node has lost. Those that a new node lacks are a shortfall.
 func (e *expectation) unmetSessions(now *control.Status) (pending []string) {
+	if e.before == nil {
+		return nil
+	}
 	for i := range now.Neighbours {
 		n := &now.Neighbours[i]
 		hadSession := func(old control.Neighbour) bool { return old.Address == n.Address && old.Established }
-		if !n.Established && (e.before == nil || slices.ContainsFunc(e.before.Neighbours, hadSession)) {
+		if !n.Established && slices.ContainsFunc(e.before.Neighbours, hadSession) {
 			pending = append(pending, fmt.Sprintf("there is no session with router %s: %s", n.Address, n.Why))
 		}
 		hadBFD := func(old control.Neighbour) bool {
 			return old.Address == n.Address && old.BFD != nil && old.BFD.State == "up"
 		}
-		if n.BFD != nil && n.BFD.State != "up" && e.before != nil && slices.ContainsFunc(e.before.Neighbours, hadBFD) {
+		if n.BFD != nil && n.BFD.State != "up" && slices.ContainsFunc(e.before.Neighbours, hadBFD) {
 			pending = append(pending, fmt.Sprintf("BFD with router %s is down: %s", n.Address, n.BFD.Why))
 		}
 	}
@@ -105,12 +109,24 @@ func (e *expectation) unmetSessions(now *control.Status) (pending []string) {
 // its state allows some time for a new active node: the rollout has outageLimit for that.
 func findOutage(s *control.Service) string {
 	if lacksRoute(s) {
-		return fmt.Sprintf("%s: no router has a route: %s", s.Name, s.Reason.Evidence)
+		return s.Name + ": " + describeMissingRoute(s)
 	}
 	if failures := s.Failures(); failures != nil {
 		return s.Name + ": " + failures[0].Sentence()
 	}
 	return ""
+}
+
+// describeMissingRoute says only what the reporting node knows. The routers may have the route of a node that it does not hear.
+func describeMissingRoute(s *control.Service) string {
+	text := "this node hears of no node that announces it"
+	if len(s.Holders) > 0 {
+		text = s.Holders[0].Node + " announces it, but no router has that route"
+	}
+	if !s.Remote && s.Fitness < services.Drained {
+		text += fmt.Sprintf("; this node is %s: %s", s.Fitness.Describe(), s.Reason.Evidence)
+	}
+	return text
 }
 
 func lacksRoute(s *control.Service) bool {
@@ -137,14 +153,9 @@ func (e *expectation) unmetService(s, before *control.Service, site string) (pen
 			pending = append(pending, fmt.Sprintf("%s: no service probe from site %s connects to %s", s.Name, path.Site, path.VIP))
 		}
 	}
-	fitness := services.Trial
-	isNewToService := before != nil && (e.before == nil || before.Remote)
-	if e.drained || isNewToService {
-		fitness = services.Unknown
-	} else if before != nil {
-		fitness = min(fitness, before.Fitness)
-	}
-	if !s.Remote && s.Fitness < fitness {
+	// A node that is new to the service has no fitness to lose, so its lack is a shortfall.
+	hadFitness := before != nil && e.before != nil && !before.Remote
+	if hadFitness && !e.drained && !s.Remote && s.Fitness < min(services.Trial, before.Fitness) {
 		pending = append(pending, fmt.Sprintf("%s is %s here: %s", s.Name, s.Fitness, s.Reason.Evidence))
 	}
 	if len(s.Handovers) > 0 && (before == nil || len(before.Handovers) == 0) {

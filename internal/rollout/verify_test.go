@@ -65,7 +65,7 @@ func TestNewClusterMustServe(t *testing.T) {
 	now.Services[0].Holders = nil
 	now.Services[0].Fitness = services.Out
 	want := expectation{digest: "new", peers: []string{"b"}}
-	if outages, pending := want.unmet(now); len(outages) != 0 || len(pending) != 5 {
+	if outages, pending := want.unmet(now); len(outages) != 0 || len(pending) != 3 {
 		t.Errorf("%q, %q", outages, pending)
 	}
 }
