@@ -33,10 +33,10 @@ func (w *waiter) failsOn(o control.Obstacle) bool {
 	return w.undrain || (w.subject != "cluster" && slices.ContainsFunc(w.affected, hasStayed))
 }
 
-// warnOfObstacles is for a command without --wait. It leaves out what may end by itself, and the blocked standbys, which
-// have had their warning.
+// warnOfObstacles is for an undrain without --wait. It leaves out what may end by itself, and the blocked standbys, which
+// have had their warning. A fail-back gets none, because it stays in force for a node whose health checks are about to rise.
 func (w *waiter) warnOfObstacles(cmd *cobra.Command) []control.Obstacle {
-	if !w.undrain && !w.failback {
+	if !w.undrain {
 		return nil
 	}
 	var err error
@@ -44,8 +44,7 @@ func (w *waiter) warnOfObstacles(cmd *cobra.Command) []control.Obstacle {
 		return nil // The override has been applied all the same.
 	}
 	lasting := slices.DeleteFunc(w.obstacles(), func(o control.Obstacle) bool {
-		isBeingEnded := w.failback && o.Reason.Code == services.CodeSteppedDown
-		return o.Starting || isBeingEnded || o.Reason.Code == services.CodeBlocked
+		return o.Starting || o.Reason.Code == services.CodeBlocked
 	})
 	for _, sentence := range control.DescribeObstacles(lasting) {
 		cmd.PrintErrln("warning:", sentence)

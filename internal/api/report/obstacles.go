@@ -24,7 +24,8 @@ func (s *Snapshot) obstacles(r *Service) (all []control.Obstacle) {
 			o.Starting = true
 		}
 		if o.Reason.Code != "" {
-			o.Preferred = slices.ContainsFunc(r.Plan.Candidates, func(other services.Candidate) bool { return other.Chosen && other.Place > c.Place })
+			replacesIt := func(other services.Candidate) bool { return other.Chosen && other.Place > c.Place }
+			o.Preferred = slices.ContainsFunc(r.Plan.Candidates, replacesIt)
 			all = append(all, o)
 		}
 	}

@@ -33,7 +33,8 @@ func TestDrainReportsAnOutage(t *testing.T) {
 		}
 	}
 	client := b.Node("client-sh").ProbeHTTP(address, 50*time.Millisecond)
-	onRouters("add table ip cut; add chain ip cut vip { type filter hook forward priority 0; }; add rule ip cut vip ip daddr " + prefix + " drop")
+	onRouters("add table ip cut; add chain ip cut vip { type filter hook forward priority 0; }; " +
+		"add rule ip cut vip ip daddr " + prefix + " drop")
 	printed := make(chan string, 1)
 	go func() { // The drain may fail, because its successor is not reached either.
 		out, _ := b.operator.Run("sh", "-c", "rhid drain node:"+mainNode+" --wait 1m -o json 2>/tmp/drain.txt; true")
