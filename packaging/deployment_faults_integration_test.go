@@ -100,7 +100,7 @@ func (d *deployment) loseServer() {
 	d.installCurrentHAProxyFile()
 	d.allowLossesAt(atm.main)
 	d.expected.outageLimits[atm.name] = deadServerWait
-	d.expected.isBehindProxy = true
+	d.expected.nodesSeeOtherwise = true
 	options := lab.TerminalOptions{Held: 8, RequestEvery: 500 * time.Millisecond, Timeout: 2 * deadServerWait}
 	terminals := d.lab.Node(d.branches[0]).StartTerminals(atm.address(), options)
 	d.must(atm.main, "nft 'add table ip dead; add chain ip dead out { type filter hook output priority 0; }; "+

@@ -29,11 +29,12 @@ const (
 
 // expectations say what a step may do. The zero value is a planned step in which nothing moves.
 type expectations struct {
-	outageLimits  map[string]time.Duration // by service; the others must lose no new connection
-	successors    map[string][]string      // the nodes at which rhid has predicted that a service will run, besides its main node
-	unnamedMoves  []string                 // the services for which a dry run has predicted a move, but not its destination
-	needsPerson   bool
-	isBehindProxy bool // The fault is one that no node can see, so the availability report lacks it.
+	outageLimits map[string]time.Duration // by service; the others must lose no new connection
+	successors   map[string][]string      // the nodes at which rhid has predicted that a service will run, besides its main node
+	unnamedMoves []string                 // the services for which a dry run has predicted a move, but not its destination
+	needsPerson  bool
+	// nodesSeeOtherwise means that the nodes cannot see what the branches meet, so the availability report is not compared.
+	nodesSeeOtherwise bool
 
 	// networkWait is how long the network itself may make the clients of any service wait, each time.
 	networkWait time.Duration
@@ -85,7 +86,7 @@ func (d *deployment) judge() {
 		d.judgeTerminals(s, met)
 		d.judgeMoves(s, met)
 		for node, report := range reports {
-			if !d.expected.isBehindProxy {
+			if !d.expected.nodesSeeOtherwise {
 				d.judgeReport(s, met, node, reportedOutages(report, s.name, window))
 			}
 		}

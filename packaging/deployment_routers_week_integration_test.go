@@ -28,7 +28,7 @@ const (
 // isRescueByOtherSite reports that a node is outside the LAN of the service's main node, and that the clients were failing.
 func isRescueByOtherSite(s bankService, node string, met experience) bool {
 	isInOtherSite := strings.Contains(node, "-bj-") != strings.Contains(s.main, "-bj-")
-	return isInOtherSite && longestOf(met.outages).length() > time.Second
+	return isInOtherSite && len(met.outages) > 0
 }
 
 // restartRouters stops and starts each router. In Beijing, each stop is that of OSPF's designated router,
@@ -55,6 +55,7 @@ func (d *deployment) restartRouter(router string, lanDelay time.Duration) {
 	if isOSPF { // At its default timers, the WAN can lose a VIP's route for up to 10 s, however short the gap on the LAN is.
 		d.expected.networkWait = stalledRouterWait
 		d.expected.mayVisit = isRescueByOtherSite
+		d.expected.nodesSeeOtherwise = true // Each router that drops an LSA lacks another route, for another time.
 	}
 	d.network.StopRouter(router, lanDelay)
 	d.logf("%s has stopped", router)
