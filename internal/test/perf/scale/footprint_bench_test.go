@@ -26,6 +26,14 @@ const (
 type usage struct {
 	cpu, wakeUps         float64 // seconds; voluntary context switches
 	residentMiB, peakMiB float64
+	anonymousMiB         float64 // the part of residentMiB that is not mapped from files
+}
+
+// ratesSince returns u with its CPU time and wake-ups for each of the seconds since an earlier reading.
+func (u usage) ratesSince(before usage, seconds float64) usage {
+	u.cpu = (u.cpu - before.cpu) / seconds
+	u.wakeUps = (u.wakeUps - before.wakeUps) / seconds
+	return u
 }
 
 func readUsage(t *testing.T, nodes int, pids ...int) (u usage) {
@@ -42,6 +50,7 @@ func readUsage(t *testing.T, nodes int, pids ...int) (u usage) {
 	for _, pid := range pids {
 		dir := fmt.Sprint("/proc/", pid)
 		u.residentMiB += number(dir+"/status", "VmRSS:") / 1024
+		u.anonymousMiB += number(dir+"/status", "RssAnon:") / 1024
 		u.peakMiB += number(dir+"/status", "VmHWM:") / 1024
 		threads, _ := filepath.Glob(dir + "/task/*")
 		for _, thread := range threads {
@@ -74,52 +83,6 @@ func startTypical(t *testing.T, binary string) *testCluster {
 	return c
 }
 
-// startKeepalived runs the same number of VIPs with VRRP beside rhid, with its default advertisements and no checks.
-func (c *testCluster) startKeepalived() {
-	for i := range c.nodes {
-		text := "global_defs {\n vrrp_version 3\n}\n"
-		for service := range c.services {
-			text += fmt.Sprintf("vrrp_instance s%d {\n interface eth1\n virtual_router_id %d\n priority %d\n"+
-				" virtual_ipaddress {\n 10.201.0.%[2]d/32\n }\n}\n",
-				service, service+1, 200-(i+c.nodes-service%c.nodes)%c.nodes)
-		}
-		node := c.Node(c.nodeName(i))
-		node.WriteFile("/etc/keepalived.conf", text)
-		node.Start("keepalived", "keepalived", "--vrrp", "--dont-fork", "--log-console", "--no-syslog", "--use-file", "/etc/keepalived.conf")
-	}
-}
-
-func (c *testCluster) keepalivedUsage(t *testing.T) usage {
-	t.Helper()
-	var pids []int
-	for i := range c.nodes {
-		pids = append(pids, c.Node(c.nodeName(i)).Pids("keepalived")...)
-	}
-	if len(pids) < c.nodes {
-		t.Fatal("keepalived does not run")
-	}
-	return readUsage(t, c.nodes, pids...)
-}
-
-// measureRest runs all programs side by side, because the machine's speed varies. It returns rates per second.
-func measureRest(t *testing.T, release, current string) (rates [4]usage) {
-	t.Helper()
-	old, now := startTypical(t, release), startTypical(t, current)
-	old.startKeepalived()
-	read := func() [4]usage {
-		return [4]usage{old.usage(t), now.usage(t), old.keepalivedUsage(t), readUsage(t, 1, now.Node("router").Pids("bird")...)}
-	}
-	now.warmUp()
-	before := read()
-	<-time.After(restWindow)
-	rates = read()
-	for i := range rates {
-		rates[i].cpu = (rates[i].cpu - before[i].cpu) / restWindow.Seconds()
-		rates[i].wakeUps = (rates[i].wakeUps - before[i].wakeUps) / restWindow.Seconds()
-	}
-	return rates
-}
-
 // measureLargeStart returns the CPU time until the cluster is quiet, and the memory some time after that.
 func measureLargeStart(t *testing.T, binary string) usage {
 	t.Helper()
@@ -146,33 +109,18 @@ func measureLargeStart(t *testing.T, binary string) usage {
 	return u
 }
 
-// TestFootprint is part of `make bench-peers`. docs/reference/figures.md describes the method.
+// TestFootprint measures a cluster with 4,000 services. TestDeployment measures the usual size.
 func TestFootprint(t *testing.T) {
-	release := lab.BuildRelease(t, lab.LatestRelease)
-	current := lab.BuildRhid(t, false)
+	var old, now usage
+	t.Run("release", func(t *testing.T) { old = measureLargeStart(t, lab.BuildRelease(t, lab.LatestRelease)) })
+	t.Run("current", func(t *testing.T) { now = measureLargeStart(t, lab.BuildRhid(t, false)) })
 	var b strings.Builder
-	b.WriteString("| a node of four | latest release | rhid | ratio | keepalived | BIRD |\n|---|---|---|---|---|---|\n")
-	row := func(measure, format string, of func(usage) float64, programs ...usage) {
-		cells := []string{"–", "–", "–", "–"}
-		for i, u := range programs {
-			cells[i] = fmt.Sprintf(format, of(u))
-		}
-		fmt.Fprintf(&b, "| %s | %s | %s | %.2f × | %s | %s |\n", measure, cells[0], cells[1], of(programs[1])/of(programs[0]), cells[2], cells[3])
+	b.WriteString("| a node of four, with 4,000 services | latest release | rhid | ratio |\n|---|---|---|---|\n")
+	row := func(measure, format string, release, current float64) {
+		fmt.Fprintf(&b, "| %s | %s | %s | %.2f × |\n", measure, fmt.Sprintf(format, release), fmt.Sprintf(format, current), current/release)
 	}
-	resident := func(u usage) float64 { return u.residentMiB }
-	t.Run("rest", func(t *testing.T) {
-		rates := measureRest(t, release, current)
-		row("20 services at rest: CPU, of one core", "%.2f %%", func(u usage) float64 { return 100 * u.cpu }, rates[:]...)
-		row("wake-ups a second", "%.0f", func(u usage) float64 { return u.wakeUps }, rates[:]...)
-		row("memory", "%.0f MiB", resident, rates[:]...)
-	})
-	t.Run("large", func(t *testing.T) {
-		var old, now usage
-		t.Run("release", func(t *testing.T) { old = measureLargeStart(t, release) })
-		t.Run("current", func(t *testing.T) { now = measureLargeStart(t, current) })
-		row("4,000 services: memory at rest", "%.0f MiB", resident, old, now)
-		row("memory at its peak", "%.0f MiB", func(u usage) float64 { return u.peakMiB }, old, now)
-		row("CPU time from a cold start until quiet", "%.1f s", func(u usage) float64 { return u.cpu }, old, now)
-	})
+	row("memory at rest", "%.0f MiB", old.residentMiB, now.residentMiB)
+	row("memory at its peak", "%.0f MiB", old.peakMiB, now.peakMiB)
+	row("CPU time from a cold start until quiet", "%.1f s", old.cpu, now.cpu)
 	figures.Report(t, "footprint", b.String())
 }

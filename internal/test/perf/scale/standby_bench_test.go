@@ -33,22 +33,6 @@ func TestCostOfStandbyProbes(t *testing.T) {
 			t.Error("standby probes add more than 10 %")
 		}
 	})
-	t.Run("beside the last release", func(t *testing.T) {
-		spec := clusterSpec{nodes: nodeCount, services: typicalServices, ownChecks: typicalServices, tcpChecks: true}
-		spec.options = []string{"standby_probes: true"}
-		clusters := trio{startWithPort(t, lab.BuildRelease(t, lab.LatestRelease), spec), startWithPort(t, binary, spec)}
-		clusters[1].warmUp()
-		for _, c := range clusters {
-			c.awaitReadyStandbys()
-		}
-		percent := clusters.percentOfCore(t, func() { <-time.After(2 * timing.StandbyInterval) })
-		ratio := percent[1] / percent[0]
-		t.Logf("an idle node with 20 services and standby probes: %.2f %% of a core, the last release %.2f %%, ratio %.2f",
-			percent[1]/nodeCount, percent[0]/nodeCount, ratio)
-		if ratio > 1.05 {
-			t.Error("an idle node costs more than with the last release, beyond the noise of 5 %")
-		}
-	})
 	t.Run("4000 services", func(t *testing.T) {
 		const limit = 480 // probes a second, to one node
 		c := startWithPort(t, binary, largeSpec(4000, "standby_probes: true"))
