@@ -73,7 +73,7 @@ func (s *service) updateTerm(wasAnnouncing bool, views map[string]services.View)
 // continuesTerm reports that this node announces again after an absence, and cannot hear yet whether it was replaced.
 // It keeps its old term, so that a successor's is higher; see awaitsWAN.
 func (s *service) continuesTerm() bool {
-	return s.awaitsWAN() && s.pausedInTerm() > 0 && s.term.Number() == s.highestTerm()
+	return s.awaitsWAN() && s.pausedInTerm() > 0
 }
 
 // beginTerm decides which term a node takes when it begins to announce.
