@@ -217,6 +217,7 @@ func compare(old *config.Config, n *node, plan *Plan) error {
 	}
 	if len(plan.Outlook.Changes) == 0 && changes {
 		plan.Outlook.Changes = config.Diff(old, n.cfg)
+		plan.Outlook.Changed = config.Changes(old, n.cfg)
 	}
 	before := &old.Cluster
 	after := &n.cfg.Cluster
