@@ -30,10 +30,15 @@ type fake struct {
 	refuse  map[string]error // by the text of the operation
 	journal []string         // every attempted change
 	changes uint32           // of the lease
+
+	renewals  chan struct{} // signalled at each renewal of the lease
+	addrDumps int
 }
 
 func newFake() *fake {
-	return &fake{names: map[int]string{loopback: "lo", 2: "eth0"}, down: map[string]bool{}, refuse: map[string]error{}}
+	return &fake{
+		names: map[int]string{loopback: "lo", 2: "eth0"}, down: map[string]bool{}, refuse: map[string]error{}, renewals: make(chan struct{}, 1),
+	}
 }
 
 // hold locks the fake, for tests with several goroutines.
@@ -60,6 +65,7 @@ func (f *fake) routes(proto uint8, table int) ([]route, error) {
 
 func (f *fake) addrs(...uint8) ([]addr, error) {
 	defer f.hold()()
+	f.addrDumps++
 	return slices.Clone(f.as), f.refuse["list addresses"]
 }
 
@@ -142,6 +148,7 @@ func (f *fake) addAddr(a addr, life time.Duration) error {
 		f.as = slices.DeleteFunc(f.as, same)
 		f.changes++
 		a.stamp = f.changes
+		announce.Signal(f.renewals)
 	default:
 		f.rs = append(f.rs, localRoute(a))
 	}

@@ -361,7 +361,7 @@ func TestLeaseInTheKernel(t *testing.T) {
 	}
 	put()
 	other := b.stack()
-	b.run(func(ctx context.Context) error { return guard(ctx, other, s, nil, slog.New(slog.DiscardHandler)) })
+	b.run(func(ctx context.Context) error { return guard(ctx, other, s, nil, nil, slog.New(slog.DiscardHandler)) })
 	for _, family := range []uint8{unix.AF_INET, unix.AF_INET6} {
 		took := gone(family, 2*leaseMissed)
 		t.Logf("family %d gone by the guard after %v", family, took.Round(time.Millisecond))

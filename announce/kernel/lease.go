@@ -12,15 +12,18 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/vishvananda/netlink/nl"
 	"golang.org/x/sys/unix"
 
+	"rhid/announce"
+	"rhid/internal/sys/async"
 	"rhid/internal/sys/owned"
 	"rhid/internal/sys/vrf"
 )
 
 // The lease is an address on lo that expires unless renewed. Since Linux 6.7, which reports the resulting route
 // deletions, it is the preferred source of the IPv4 announcement routes in the main table, so they expire with
-// it even if rhid hangs or dies. A watchdog process that polls the address deletes all other routes: see Guard.
+// it even if rhid hangs or dies. A watchdog process that watches the address deletes all other routes: see Guard.
 //
 // The kernel counts lifetimes in whole seconds, and a router running BIRD adds another second. The guard
 // therefore does not wait for expiry: after leaseMissed without a renewal it deletes the routes, including the
@@ -29,11 +32,11 @@ const (
 	leaseLife         = 2 * time.Second
 	leaseRenew        = 500 * time.Millisecond
 	leaseMissed       = 1100 * time.Millisecond
-	leasePollInterval = 50 * time.Millisecond // polling interval of KeepLease and the guard
+	leasePollInterval = 50 * time.Millisecond // KeepLease and the guard poll only while a renewal is overdue
 
 	// With the next two values, the routes survive a pause of the daemon of 1.5 s, whenever the pause begins.
 	maxLeaseTimeout    = leaseLife - 2*leasePollInterval
-	frequentLeaseRenew = 200 * time.Millisecond
+	frequentLeaseRenew = 250 * time.Millisecond
 )
 
 func (c *conf) leaseTimeout() time.Duration {
@@ -61,6 +64,14 @@ func (l *lease) held() bool {
 	return at != nil && time.Since(*at) < leaseMissed-4*leasePollInterval
 }
 
+// untilRenewal returns the time until the next renewal is due, or until the next attempt if it is overdue.
+func (l *lease) untilRenewal(interval time.Duration) time.Duration {
+	if at := l.renewed.Load(); at != nil && time.Since(*at) < interval {
+		return interval - time.Since(*at)
+	}
+	return leasePollInterval
+}
+
 func (c *conf) leased() bool { return c.Lease && len(c.routed) > 0 }
 
 // findLease returns the lease address from the kernel, or a zero addr if it is absent.
@@ -75,8 +86,6 @@ func findLease(k stack) (addr, error) {
 // KeepLease renews the lease while alive returns true, until ctx ends. It calls first once, when the lease is
 // first held. It always returns nil.
 func (w *World) KeepLease(ctx context.Context, alive func() bool, first func()) error {
-	ticker := time.NewTicker(leasePollInterval)
-	defer ticker.Stop()
 	var failed string
 	deletedEarly := false // deleted externally before expiry
 	var begun sync.Once
@@ -95,9 +104,9 @@ func (w *World) KeepLease(ctx context.Context, alive func() bool, first func()) 
 		if w.lease.held() {
 			begun.Do(first)
 		}
-		ticks := ticker.C
-		if !w.conf.Load().leased() {
-			ticks = nil // an unread ticker causes no wake-ups
+		var due <-chan time.Time
+		if c := w.conf.Load(); c.leased() {
+			due = time.After(w.lease.untilRenewal(c.renewInterval()))
 		}
 		select {
 		case <-ctx.Done():
@@ -105,7 +114,7 @@ func (w *World) KeepLease(ctx context.Context, alive func() bool, first func()) 
 		case <-w.lease.gone:
 			deletedEarly = w.lease.held()
 		case <-w.lease.configured:
-		case <-ticks:
+		case <-due:
 			deletedEarly = false
 		}
 	}
@@ -154,13 +163,45 @@ func Guard(ctx context.Context, s Settings, parent <-chan struct{}, log *slog.Lo
 		return err
 	}
 	defer k.close()
-	return guard(ctx, k, s, parent, log)
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	renewals, err := watchRenewals(ctx)
+	if err != nil {
+		log.Warn("the lease guard cannot subscribe to address changes, so it polls", "error", err)
+	}
+	return guard(ctx, k, s, parent, renewals, log)
 }
 
-func guard(ctx context.Context, k stack, s Settings, parent <-chan struct{}, log *slog.Logger) error {
+// watchRenewals returns a channel that receives a value when the lease may have been renewed, until ctx ends.
+func watchRenewals(ctx context.Context) (<-chan struct{}, error) {
+	sub, err := nl.Subscribe(unix.NETLINK_ROUTE, unix.RTNLGRP_IPV4_IFADDR)
+	if err != nil {
+		return nil, err
+	}
+	context.AfterFunc(ctx, sub.Close)
+	renewals := make(chan struct{}, 1)
+	go func() {
+		for ctx.Err() == nil {
+			msgs, _, err := sub.Receive()
+			if err != nil { // A renewal may be among the lost messages.
+				announce.Signal(renewals)
+				async.Sleep(ctx, leasePollInterval)
+			}
+			for _, m := range msgs {
+				if a, ok := parseAddr(m.Data); ok && a.prefix == owned.LeaseAddress() {
+					announce.Signal(renewals)
+				}
+			}
+		}
+	}()
+	return renewals, nil
+}
+
+// guard sleeps from each signal of renewals until the next renewal is overdue, and polls from then on.
+func guard(ctx context.Context, k stack, s Settings, parent, renewals <-chan struct{}, log *slog.Logger) error {
 	w := newWorld(k, s, vrf.Device{}, log)
-	ticker := time.NewTicker(leasePollInterval)
-	defer ticker.Stop()
+	overdueAfter := w.conf.Load().renewInterval() + leasePollInterval
+	signalled := false
 	watch := leaseWatch{renewed: time.Now(), timeout: w.conf.Load().leaseTimeout()}
 	var orphaned time.Time
 	for {
@@ -176,20 +217,28 @@ func guard(ctx context.Context, k stack, s Settings, parent <-chan struct{}, log
 		case missed && err == nil, time.Since(orphaned) > 2*leaseLife:
 			return nil
 		}
+		watch.sleep = leasePollInterval
+		if signalled && err == nil {
+			watch.sleep = max(leasePollInterval, overdueAfter-time.Since(watch.renewed))
+		}
+		signalled = false
 		select {
 		case <-ctx.Done():
 			return nil
+		case <-renewals:
+			signalled = true
 		case <-parent:
 			parent = nil
 			orphaned = time.Now()
 			watch.timeout = leaseMissed
-		case <-ticker.C:
+		case <-time.After(watch.sleep):
 		}
 	}
 }
 
 type leaseWatch struct {
 	timeout time.Duration
+	sleep   time.Duration // the longest planned pause between the last poll and the next
 	stamp   uint32
 	looked  time.Time // when poll last ran
 	renewed time.Time // when the stamp was first seen
@@ -198,8 +247,8 @@ type leaseWatch struct {
 // poll reports whether a renewal of the lease was missed. It ignores time during which the guard itself stalled, because
 // then the whole host has usually stalled.
 func (l *leaseWatch) poll(k stack, now time.Time) (missed bool, err error) {
-	if gap := now.Sub(l.looked); !l.looked.IsZero() && gap > 2*leasePollInterval {
-		l.renewed = l.renewed.Add(gap - leasePollInterval)
+	if gap := now.Sub(l.looked); !l.looked.IsZero() && gap > l.sleep+leasePollInterval {
+		l.renewed = l.renewed.Add(gap - l.sleep)
 	}
 	l.looked = now
 	lease, err := findLease(k)

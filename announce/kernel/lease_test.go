@@ -158,7 +158,7 @@ func guarded(t *testing.T, changes ...func(*Settings)) (k *fake, stop func(), pa
 		_ = w.KeepLease(ctx, func() bool { return true }, func() {}) // always nil
 	}()
 	go func() {
-		done <- guard(t.Context(), k, w.conf.Load().Settings, parent, slog.New(slog.DiscardHandler))
+		done <- guard(t.Context(), k, w.conf.Load().Settings, parent, k.renewals, slog.New(slog.DiscardHandler))
 	}()
 	<-time.After(time.Minute)
 	synctest.Wait()
@@ -199,6 +199,23 @@ func TestGuardWithdrawsRoutes(t *testing.T) {
 		close(parent)
 		if err := <-done; err != nil {
 			t.Error(err)
+		}
+	})
+}
+
+func TestGuardReadsTheLeaseOncePerRenewal(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		k, stop, _, _ := guarded(t)
+		defer stop()
+		counts := func() (dumps, renewals int) {
+			defer k.hold()()
+			return k.addrDumps, int(k.changes)
+		}
+		dumpsBefore, renewalsBefore := counts()
+		<-time.After(10 * time.Second)
+		synctest.Wait()
+		if dumps, renewals := counts(); dumps-dumpsBefore != renewals-renewalsBefore {
+			t.Errorf("%d reads for %d renewals", dumps-dumpsBefore, renewals-renewalsBefore)
 		}
 	})
 }
@@ -269,7 +286,7 @@ func TestGuardIgnoresHostStall(t *testing.T) {
 		t.Fatal(err)
 	}
 	now := time.Now()
-	w := leaseWatch{renewed: now, timeout: leaseMissed}
+	w := leaseWatch{renewed: now, timeout: leaseMissed, sleep: leasePollInterval}
 	look := func(after time.Duration, want bool) {
 		t.Helper()
 		now = now.Add(after)

@@ -63,6 +63,8 @@ func (d *Daemon) keepGuard(ctx context.Context, s kernel.Settings) {
 func runGuard(ctx context.Context, argv []string) error {
 	cmd := exec.CommandContext(ctx, argv[0], argv[1:]...)
 	cmd.Args[0] = "rhid" // the name that ps shows
+	// With a second processor, each wake-up of the guard would wake another thread to look for work.
+	cmd.Env = append(os.Environ(), "GOMAXPROCS=1")
 	cmd.Stderr = os.Stderr
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // Ctrl-C must not reach the guard
 	in, err := cmd.StdinPipe()
