@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"rhid/announce"
+	"rhid/internal/sys/beat"
 	"rhid/internal/sys/conncount"
 )
 
@@ -25,14 +26,39 @@ func (f *Forwarder) runCounter(ctx context.Context) {
 				f.publishCounts(&counts, requested)
 			}
 		}
+		pause := conncount.MinInterval
+		if f.isResting() && f.isCounted() {
+			pause = beat.Phase(f.options.Phase).Until(refreshAtRest)
+		}
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(conncount.MinInterval):
+		case <-time.After(pause):
 			requested = false
 		case <-f.recount:
 			requested = true
 		}
+	}
+}
+
+// isCounted reports whether the last count has covered every VIP.
+func (f *Forwarder) isCounted() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return !slices.ContainsFunc(f.desired.VIPs, func(vip VIP) bool {
+		_, counted := f.status.Connections[vip.Prefix]
+		return !counted
+	})
+}
+
+// Refresh brings the count of a resting Forwarder up to date, for a caller who is about to show it. If ctx ends first,
+// the previous count stays.
+func (f *Forwarder) Refresh(ctx context.Context) {
+	if desired := f.latestDesired(); desired == nil || len(desired.VIPs) == 0 || !f.isResting() {
+		return
+	}
+	if counts := f.options.Counter.Count(ctx); ctx.Err() == nil && counts.At.After(f.Status().CountedAt) {
+		f.publishCounts(&counts, false)
 	}
 }
 

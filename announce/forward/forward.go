@@ -46,6 +46,8 @@ type Options struct {
 
 	// Counter lets rhid's daemon share the counts of the connections. With nil, the Forwarder has a counter of its own.
 	Counter *conncount.Counter
+	// Phase is the offset of the periodic work from each full second, so that it can share the wake-ups of other jobs.
+	Phase time.Duration
 }
 
 // Peer is a node and its tunnel endpoint.

@@ -84,6 +84,31 @@ func TestClientsAreResetInsteadOfHanging(t *testing.T) {
 	n.waitForPeers()
 }
 
+func TestFaultsAreFoundAtRest(t *testing.T) {
+	t.Parallel()
+	n := newNetwork(t, underlay4)
+	n.resting = true
+	n.plainTables = true
+	n.startForwarding()
+	n.set("a", Desired{Peers: n.desired.Peers, VIPs: []VIP{{Prefix: n.desired.VIPs[0].Prefix}}}) // no peer is in a chain
+
+	n.Blackhole("router:eth3")
+	for _, host := range []string{"b", "a"} {
+		t.Log(host, "waited for", n.waitForStatus(host, "c is silent", func(s agentStatus) bool { return !s.Peers["c"].Answers }))
+	}
+	n.Unblackhole("router:eth3")
+	n.waitForPeers()
+
+	n.shell("b", "nft flush ruleset")
+	n.waitForProblem("b", "flush only its own tables")
+	n.shell("b", "ip link del "+Device)
+	n.WaitFor("the device is back", deadline, func() bool { return strings.Contains(n.shell("b", "ip link"), Device) })
+
+	n.Node("router").Must("nft", `table inet fragments { chain prerouting { type filter hook prerouting priority -500;
+			ip frag-off & 0x3fff != 0 drop; }; }`)
+	n.waitForStatus("a", "the MTU is measured", func(s agentStatus) bool { return s.Peers["b"].MaxPacket != 0 })
+}
+
 func TestSkippedNodeLosesOnlyItsConnectionsAtThatPort(t *testing.T) {
 	t.Parallel()
 	n := newNetwork(t, underlay4).startForwarding()

@@ -1,10 +1,12 @@
 package forward
 
 import (
+	"log/slog"
 	"net/netip"
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -81,6 +83,31 @@ func TestLivenessCountsUnansweredProbes(t *testing.T) {
 		test.state.updateStatus()
 		if diff := cmp.Diff(test.want, test.state.status); diff != "" {
 			t.Error(diff)
+		}
+	}
+}
+
+func TestDeadMemberIsNoticedAsEarlyAtRest(t *testing.T) {
+	for _, resting := range []bool{false, true} {
+		member := &liveness{inChain: true, replied: true, status: PeerStatus{Answers: true, Probed: true}}
+		p := &prober{log: slog.New(slog.DiscardHandler), resting: resting, peers: map[[6]byte]*liveness{{}: member}}
+		if p.judgePeers(); p.slow != resting {
+			t.Errorf("resting %t: slow is %t", resting, p.slow)
+		}
+		var silence time.Duration // since the last probe that was answered
+		for first := true; member.status.Answers; first = false {
+			if !first {
+				member.unanswered++
+			}
+			if p.slow {
+				silence += restInterval
+			} else {
+				silence += probeInterval
+			}
+			p.judgePeers()
+		}
+		if silence != 800*time.Millisecond {
+			t.Errorf("resting %t: the member left after %s", resting, silence)
 		}
 	}
 }

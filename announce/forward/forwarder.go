@@ -9,9 +9,14 @@ import (
 	"time"
 
 	"rhid/announce"
+	"rhid/internal/sys/beat"
 )
 
-const verifyInterval = time.Second
+const (
+	verifyInterval = time.Second
+	// refreshAtRest is how often a resting Forwarder counts the connections and reads the whole state back.
+	refreshAtRest = 5 * time.Second
+)
 
 // Forwarder reconciles the kernel with a [Desired] state. It is safe for concurrent use.
 type Forwarder struct {
@@ -25,6 +30,7 @@ type Forwarder struct {
 	mu       sync.Mutex
 	desired  *Desired // nil before the first Set
 	awaited  []string
+	resting  bool
 	status   Status
 	countErr error
 }
@@ -59,6 +65,9 @@ func (f *Forwarder) Set(desired Desired) {
 	}
 	f.desired = &desired
 	f.status.Pending = true
+	if f.resting { // A new VIP must not wait for the next count.
+		f.Recount()
+	}
 	announce.Signal(f.updated)
 }
 
@@ -71,6 +80,27 @@ func (f *Forwarder) Await(peers []string) {
 		announce.Signal(f.updated)
 	}
 	f.awaited = slices.Clone(peers)
+}
+
+// SetResting says whether the cluster is at rest: no move is under way, and no connection depends on this node's tunnel.
+// A resting Forwarder probes and counts less often, but notices the death of a chain's member no later. A new Forwarder
+// is not resting. SetResting does not block.
+func (f *Forwarder) SetResting(resting bool) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.desired != nil && f.resting != resting {
+		announce.Signal(f.updated)
+		if !resting {
+			f.Recount()
+		}
+	}
+	f.resting = resting
+}
+
+func (f *Forwarder) isResting() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.resting
 }
 
 // Status returns the latest state without waiting for the kernel.
@@ -114,20 +144,27 @@ func (f *Forwarder) runWhileNeeded(ctx context.Context, r *reconciler) {
 	counter.Go(func() { f.runCounter(ctx) })
 	defer counter.Wait()
 	defer cancel()
-	probe := time.NewTicker(probeInterval)
-	verify := time.NewTicker(verifyInterval)
+	phase := beat.Phase(f.options.Phase)
+	probe := time.NewTimer(probeInterval)
+	verify := time.NewTimer(phase.Until(verifyInterval))
 	defer probe.Stop()
 	defer verify.Stop()
+	var trustedUntil time.Time // At rest, the next full read-back is due then.
 	for due := true; ; {
 		if due {
 			f.mu.Lock()
 			desired := f.desired
 			r.awaited = f.awaited
+			r.prober.resting = f.resting
 			f.mu.Unlock()
 			status := r.reconcile(*desired)
 			f.publish(desired, status)
 			if len(desired.VIPs) == 0 && status.Err == nil {
 				return
+			}
+			trustedUntil = time.Time{}
+			if status.Err == nil && len(status.Warnings) == 0 {
+				trustedUntil = phase.Next(time.Now(), refreshAtRest)
 			}
 		}
 		due = true
@@ -136,8 +173,11 @@ func (f *Forwarder) runWhileNeeded(ctx context.Context, r *reconciler) {
 			return
 		case <-f.updated:
 		case <-verify.C:
+			verify.Reset(phase.Until(verifyInterval))
+			due = !time.Now().Before(trustedUntil) || !r.seemsIntact()
 		case <-probe.C:
 			due = r.prober.runRound()
+			probe.Reset(r.prober.untilNextRound(phase))
 		}
 	}
 }

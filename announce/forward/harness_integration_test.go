@@ -50,6 +50,7 @@ type agentOptions struct {
 	FlowLimit   uint32
 	PlainTables bool
 	NoReject    bool
+	Resting     bool
 }
 
 type agentStatus struct {
@@ -68,6 +69,7 @@ func runAgent(encoded string) error {
 	f.flowLimit = options.FlowLimit
 	f.ownTables = !options.PlainTables
 	f.lacks.reject = options.NoReject
+	f.SetResting(options.Resting)
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
 	go func() {
@@ -110,6 +112,7 @@ type network struct {
 	flowLimit   uint32
 	plainTables bool // as before Linux 6.9
 	noReject    bool // as before Linux 5.9
+	resting     bool
 	agents      map[string]*lab.Proc
 }
 
@@ -184,7 +187,7 @@ func (n *network) serve(host string) {
 // startAgent runs without root, so /proc/sys is not writable, and with only two of the unit's capabilities.
 func (n *network) startAgent(host string) {
 	self := n.desired.Peers[slices.Index(hosts, host)]
-	options, err := json.Marshal(agentOptions{Options{Self: self}, n.flowLimit, n.plainTables, n.noReject})
+	options, err := json.Marshal(agentOptions{Options{Self: self}, n.flowLimit, n.plainTables, n.noReject, n.resting})
 	if err != nil {
 		n.t.Fatal(err)
 	}

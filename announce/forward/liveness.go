@@ -6,6 +6,13 @@ const (
 	probeInterval    = 100 * time.Millisecond
 	largeProbeRounds = 3 // every third round includes a full-size probe
 	maxUnanswered    = 7
+
+	// restInterval is the time between two rounds at rest. Those rounds probe the members of the chains.
+	restInterval = 250 * time.Millisecond
+	surveyRounds = 4 // at rest, every fourth round probes the other peers too
+	// missedAtRest is what one unanswered probe counts for at rest. It is noticed two rounds after the last answered one, when
+	// this many quick probes would be unanswered. So a dead member leaves the chains as early as it does with quick probes.
+	missedAtRest = int(2*restInterval/probeInterval) - 1
 )
 
 // liveness tracks whether one peer answers through the tunnel. It counts unanswered probes instead of measuring time, so
@@ -14,6 +21,7 @@ type liveness struct {
 	peer                        Peer
 	unanswered, unansweredLarge int
 	replied                     bool
+	inChain                     bool // some VIP's chain has the peer
 	status                      PeerStatus
 
 	largeSize     int  // the size of the last large probe
@@ -33,6 +41,21 @@ func (l *liveness) recordReply(large bool) {
 	l.unanswered = 0
 	l.replied = true
 	l.largeAnswered = l.largeAnswered || large
+}
+
+// isInDoubt reports whether the peer's status may be about to change, so that it needs quick probes even at rest.
+// It is valid between reading the replies and sending the next probes.
+func (l *liveness) isInDoubt() bool {
+	switch {
+	case !l.status.Answers:
+		return l.inChain
+	case l.unanswered > 0 || !l.replied:
+		return true
+	case l.status.DropsFragments:
+		return l.status.MaxPacket == 0 || (l.misses > 0 && l.misses < maxUnanswered)
+	default:
+		return l.largeSize != 0 && (!l.largeAnswered || l.unansweredLarge > 0)
+	}
 }
 
 // nextLargeSize evaluates the last large probe and returns the size of the next. The size is full, unless the peer drops

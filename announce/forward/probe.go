@@ -4,8 +4,11 @@ import (
 	"encoding/binary"
 	"errors"
 	"log/slog"
+	"time"
 
 	"golang.org/x/sys/unix"
+
+	"rhid/internal/sys/beat"
 )
 
 // Peers are probed with unicast ARP probes (RFC 5227). The peer's kernel answers
@@ -34,6 +37,10 @@ type prober struct {
 	largeSize        int // the size of the largest packet that clients send
 	unfragmentedSize int
 	peers            map[[6]byte]*liveness
+
+	resting    bool // see Forwarder.SetResting
+	slow       bool // the last round was one at rest, and found no peer in doubt
+	sendFailed bool // a probe has not reached the device since the last reconciliation
 }
 
 func newProber(options Options) *prober {
@@ -92,6 +99,19 @@ func (p *prober) setPeers(endpoints map[string]endpoint) {
 	p.peers = peers
 }
 
+// setChains notes which peers are members of a chain.
+func (p *prober) setChains(vips []VIP) {
+	members := map[string]bool{}
+	for _, vip := range vips {
+		for _, name := range vip.Chain {
+			members[name] = true
+		}
+	}
+	for _, state := range p.peers {
+		state.inChain = members[state.peer.Name]
+	}
+}
+
 func (p *prober) statuses() map[string]PeerStatus {
 	statuses := make(map[string]PeerStatus, len(p.peers))
 	for _, state := range p.peers {
@@ -107,21 +127,54 @@ func (p *prober) runRound() (changed bool) {
 	}
 	p.readReplies()
 	p.round++
+	changed = p.judgePeers()
+	survey := !p.slow || p.round%surveyRounds == 0
 	for mac, state := range p.peers {
+		if survey || state.inChain || !state.status.Answers {
+			p.probe(mac, state, survey && p.round%largeProbeRounds == 0)
+		}
+	}
+	return changed
+}
+
+// judgePeers updates the statuses and chooses the pace. It reports whether a status changed.
+func (p *prober) judgePeers() (changed bool) {
+	wasSlow := p.slow
+	p.slow = p.resting
+	for _, state := range p.peers {
+		if wasSlow && state.unanswered == 1 {
+			state.unanswered = missedAtRest
+		}
 		if state.updateStatus() {
 			changed = true
 			p.log.Info("tunnel peer changed", "peer", state.peer.Name,
 				"answers", state.status.Answers, "drops_fragments", state.status.DropsFragments, "max_packet", state.status.MaxPacket)
 		}
-		due := state.unanswered == 0 && p.round%largeProbeRounds == 0
-		if due && !p.send(mac, largeProbeTarget, state.nextLargeSize(p.largeSize, p.unfragmentedSize)) {
-			state.largeSize = 0
-		}
-		if p.send(mac, smallProbeTarget, arpSize) {
-			state.unanswered++
+		if state.isInDoubt() {
+			p.slow = false
 		}
 	}
 	return changed
+}
+
+// untilNextRound returns the pause after a round. At rest, the rounds share the wake-ups of the process's other jobs.
+func (p *prober) untilNextRound(phase beat.Phase) time.Duration {
+	if p.slow {
+		return max(phase.Until(restInterval), probeInterval)
+	}
+	return probeInterval
+}
+
+// probe sends a small probe, and a large one too if that is due and the peer answers.
+func (p *prober) probe(mac [6]byte, state *liveness, largeIsDue bool) {
+	if largeIsDue && state.unanswered == 0 && !p.send(mac, largeProbeTarget, state.nextLargeSize(p.largeSize, p.unfragmentedSize)) {
+		state.largeSize = 0
+	}
+	if p.send(mac, smallProbeTarget, arpSize) {
+		state.unanswered++
+	} else {
+		p.sendFailed = true
+	}
 }
 
 // send sends a probe and reports whether it reached the device. A local failure says nothing about the peer.

@@ -10,6 +10,7 @@ import (
 
 	"rhid/internal/sys/claim"
 	"rhid/internal/sys/nft"
+	"rhid/internal/sys/ruleset"
 	"rhid/internal/sys/sysctl"
 	"rhid/internal/sys/vrf"
 )
@@ -69,6 +70,16 @@ func (r *reconciler) reconcile(desired Desired) Status {
 	return status
 }
 
+// seemsIntact is a cheap substitute for reconcile at rest. It reports that the probes show nothing unusual, that the host's
+// nftables rules are unchanged since the last self-test, and that no old rules remain to be deleted.
+func (r *reconciler) seemsIntact() bool {
+	if !r.prober.slow || r.prober.sendFailed || r.tables.unpruned > 0 {
+		return false
+	}
+	generation := ruleset.Generation()
+	return generation != "" && generation == r.selfTest.generation
+}
+
 func (r *reconciler) findVRFs() error {
 	var overlayErr, underlayErr error
 	r.overlay, overlayErr = vrf.Name(r.options.VRF).Find()
@@ -89,6 +100,8 @@ func (r *reconciler) apply(desired Desired, status *Status) error {
 	}
 	endpoints, warnings := newEndpoints(r.options.Self, desired.Peers, assignedGateways(neighbours))
 	r.prober.setPeers(endpoints)
+	r.prober.setChains(desired.VIPs)
+	r.prober.sendFailed = false
 	status.Peers = r.prober.statuses()
 	status.Warnings = warnings
 	r.conntrack = r.conntrack || hostTracksConnections()

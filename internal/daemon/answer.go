@@ -63,8 +63,7 @@ func (q *queries) answerLocal(ctx context.Context, _, _ string) ([]byte, error) 
 
 // Connections counts the clients' connections on this host. It does not wait for a slow count, so that a page stays quick.
 func (q *queries) Connections(ctx context.Context) conncount.Counts {
-	const patience = 100 * time.Millisecond
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, countPatience)
 	defer cancel()
 	return q.counter.Count(ctx)
 }

@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"context"
+	"maps"
 	"net/netip"
 	"slices"
 	"time"
@@ -15,11 +16,16 @@ import (
 // chainsFile stores failover.Effects.Chains.
 const chainsFile = "chains.json"
 
+// countPatience is how long a query waits for a count of the connections.
+const countPatience = 100 * time.Millisecond
+
 // Forwarder forwards connections between nodes; see forward.Forwarder.
 type Forwarder interface {
 	Set(forward.Desired)
 	Await(peers []string)
+	SetResting(resting bool)
 	Recount()
+	Refresh(context.Context)
 	Status() forward.Status
 	Changed() <-chan struct{}
 	Run(context.Context)
@@ -58,6 +64,18 @@ func (l *loop) applyChains(chains retention.Chains, awaited []string) {
 	l.d.forwarder.Await(awaited)
 	l.d.forwarder.Set(l.forwarding.desired)
 	l.d.state.PutJSON(chainsFile, chains)
+}
+
+// refreshConnections gives the engine a recent count of the connections. It does not wait for a slow count.
+func (d *Daemon) refreshConnections(ctx context.Context) error {
+	limited, cancel := context.WithTimeout(ctx, countPatience)
+	defer cancel()
+	before := d.forwarder.Status().Connections
+	d.forwarder.Refresh(limited)
+	if maps.Equal(before, d.forwarder.Status().Connections) {
+		return nil
+	}
+	return d.inLoop(ctx, func(l *loop) error { l.step(l.observeForwarding(time.Now())); return nil })
 }
 
 func (l *loop) observeForwarding(now time.Time) failover.ForwardingObserved {

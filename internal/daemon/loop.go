@@ -217,6 +217,9 @@ func (l *loop) applyEffects(effects failover.Effects, began time.Time) {
 	if effects.Chains != nil {
 		l.applyChains(effects.Chains, effects.Awaited)
 	}
+	if effects.Elected || effects.Chains != nil {
+		l.d.forwarder.SetResting(l.engine.ForwardingIsAtRest())
+	}
 	if effects.Recount {
 		l.d.forwarder.Recount()
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/netip"
+	"time"
 
 	"rhid/announce/bfd"
 	"rhid/announce/bgp"
@@ -17,6 +18,7 @@ import (
 	"rhid/internal/config/model"
 	"rhid/internal/dns/feed"
 	"rhid/internal/pathprobe"
+	"rhid/internal/sys/beat"
 	"rhid/internal/sys/conncount"
 )
 
@@ -43,6 +45,7 @@ type hostNetwork struct {
 	log     *slog.Logger
 	system  *hostSystem
 	counter *conncount.Counter
+	phase   beat.Phase
 }
 
 func (n hostNetwork) openKernel(m *model.Model) (Kernel, error) {
@@ -79,6 +82,7 @@ func (n hostNetwork) openForwarder(m *model.Model, closers *teardown, cleanUp fu
 	options := m.ForwardingOptions()
 	options.Log = n.log
 	options.Counter = n.counter
+	options.Phase = time.Duration(n.phase)
 	closers.add("forwarding", cleanUp)
 	return forward.New(options)
 }

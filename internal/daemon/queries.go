@@ -27,6 +27,7 @@ type queries struct {
 	peers    peers.Client
 	inLoop   loopCaller
 	snapshot func(context.Context) (*report.Snapshot, error)
+	recount  func(context.Context) error // brings the connections of the next snapshot up to date
 	runner   Checks
 	journal  *events
 	journals *replication.Exchange
@@ -38,6 +39,9 @@ type queries struct {
 
 // Status returns the report for `rhid status`.
 func (q *queries) Status(ctx context.Context) (control.Status, error) {
+	if err := q.recount(ctx); err != nil {
+		return control.Status{}, err
+	}
 	snap, err := q.snapshot(ctx)
 	if err != nil {
 		return control.Status{}, err

@@ -66,7 +66,7 @@ func New(ctx context.Context, opts Options) (*Daemon, error) {
 		}
 	default:
 		host := &hostSystem{log: d.log, view: d.hostView}
-		d.network = hostNetwork{log: d.log, system: host, counter: d.counter}
+		d.network = hostNetwork{log: d.log, system: host, counter: d.counter, phase: d.phase}
 		d.system = host
 	}
 	d.journal = newEvents(d.log, m.Self.Name, d.system.openJournal(m, d.stateDir, d.closers))

@@ -101,7 +101,7 @@ func (d *Daemon) createParts(self string) {
 	}
 	d.queries = &queries{
 		peers: others, inLoop: d.inLoop, snapshot: d.Snapshot, runner: d.runner, journal: d.journal, journals: d.journals,
-		system: d.system, counter: d.counter, file: d.opts.File,
+		system: d.system, counter: d.counter, recount: d.refreshConnections, file: d.opts.File,
 	}
 	d.commands = &commands{
 		inLoop: d.inLoop, stopped: l.stopped, cluster: d.cluster, drains: d.drains, journal: d.journal, journals: d.journals, log: d.log,

@@ -209,6 +209,12 @@ func (f *Forwarder) Status() forward.Status {
 // Await does nothing, because the shadow presumes that every peer answers.
 func (*Forwarder) Await([]string) {}
 
+// SetResting does nothing, because the shadow sends no probes.
+func (*Forwarder) SetResting(bool) {}
+
+// Refresh does nothing, because the shadow has no connections.
+func (*Forwarder) Refresh(context.Context) {}
+
 // Recount signals a new count.
 func (f *Forwarder) Recount() { announce.Signal(f.changed) }
 

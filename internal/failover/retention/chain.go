@@ -53,6 +53,19 @@ func (s *Service) isChainMember(peer *cluster.NodeView) bool {
 	return member && (alive || !s.view.Elapsed(since, s.view.Model.Conf.RetentionLimit()))
 }
 
+// isAtRest reports that no move is under way, and that no connection depends on this node's tunnel. That holds for the only
+// member of a chain, and for a standby while all members are alive and active. Several active nodes forward to each other
+// whenever a router changes its choice among them, so they never rest.
+func (s *Service) isAtRest(plan *services.Decision) bool {
+	if plan.Verdict == services.Announce {
+		return s.role == cluster.ChainActive && len(s.chain) == 0
+	}
+	return s.role == cluster.ChainStandby && !slices.ContainsFunc(s.chain, func(name string) bool {
+		peer := s.view.Node.Peer(name)
+		return peer == nil || peer.Liveness != cluster.Alive || peer.Service(s.view.Name).Forwarding.Role != cluster.ChainActive
+	})
+}
+
 // isForwardedTo reports whether a live peer's rules include this node.
 func (s *Service) isForwardedTo() bool {
 	for peer := range s.view.Node.LivePeers {

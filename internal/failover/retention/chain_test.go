@@ -79,6 +79,34 @@ func TestPausedMembersAreAwaitedOnceForAllServices(t *testing.T) {
 	}
 }
 
+func TestRestEndsWhenAConnectionMayNeedTheTunnel(t *testing.T) {
+	f := newFixture(nil)
+	rests := func(when string, action announce.Action, want bool) {
+		t.Helper()
+		f.adjust(action)
+		expect(t, when, f.forwarding.IsAtRest(), want)
+	}
+	f.in.Plan.Verdict = services.Withdraw
+	f.in.Bound = false
+	f.says("a", cluster.ChainActive)
+	rests("starting", announce.Withdraw, false)
+	rests("a standby", announce.Withdraw, true)
+	f.says("b", cluster.ChainRetaining)
+	rests("a peer retains", announce.Withdraw, false)
+	f.says("b", cluster.ChainStandby)
+	f.v.Node.Peer("a").Liveness = cluster.Dead
+	rests("the active node is silent", announce.Withdraw, false)
+	f.v.Node.Peer("a").Liveness = cluster.Alive
+	f.in.Plan.Verdict = services.Announce
+	rests("elected", announce.Announce, false)
+	f.in.Bound = true
+	rests("one of two active nodes", announce.Announce, false)
+	f.says("a", cluster.ChainStandby)
+	rests("the only active node", announce.Announce, true)
+	f.in.Plan.Verdict = services.Withdraw
+	rests("retaining", announce.Withdraw, false)
+}
+
 func TestConfigure(t *testing.T) {
 	f := newFixture(nil)
 	effects := func() Chains {

@@ -55,6 +55,9 @@ func (s *Service) ObserveClients(vip netip.Prefix, report clientwatch.Report, no
 			continue
 		}
 		key := cluster.FailingPort{VIP: vip, Port: port.Number}
+		if s.resting && s.role == cluster.ChainActive && counts.Stalled == 1 {
+			s.host.recount = true // It matters whether this is the only connection, and a count at rest may be seconds old.
+		}
 		old := s.ports[key]
 		health := s.nextHealth(old, &counts, now)
 		if health == (portHealth{}) {

@@ -105,6 +105,16 @@ func (f *Forwarding) TakeEffects() (changed Chains, awaited []string, recount bo
 	return changed, awaited, recount
 }
 
+// IsAtRest reports whether every service is at rest; see forward.Forwarder.SetResting.
+func (f *Forwarding) IsAtRest() bool {
+	for _, s := range f.services {
+		if !s.resting {
+			return false
+		}
+	}
+	return f.synced
+}
+
 // Needed reports whether connections depend on the tunnel and rules of this host.
 func (f *Forwarding) Needed() bool {
 	for _, s := range f.services {

@@ -33,6 +33,7 @@ type Service struct {
 	incomplete  bool // the last count was cut short
 	awaitsCount bool // the last count found no connection, but is too old to rely on
 	forwardsTo  []string
+	resting     bool // see isAtRest
 
 	ports   map[cluster.FailingPort]portHealth // only those with a sign of trouble
 	failing []cluster.FailingPort              // this node's, as they are published
@@ -74,6 +75,7 @@ func (s *Service) Adjust(route model.RouteAction, in Input) model.RouteAction {
 	}
 	s.refreshPublishedCount()
 	s.updateFailing(in.Plan)
+	s.resting = s.isAtRest(in.Plan)
 	if s.awaitsChain(in) && route.Action == announce.Announce {
 		route.Action = announce.Withdraw
 		route.Prebind = true

@@ -41,6 +41,8 @@ func newForwarder() *forwarder {
 
 func (f *forwarder) Run(ctx context.Context)  { <-ctx.Done() }
 func (f *forwarder) Await([]string)           {}
+func (f *forwarder) SetResting(bool)          {}
+func (f *forwarder) Refresh(context.Context)  {}
 func (f *forwarder) Recount()                 { announce.Signal(f.changed) }
 func (f *forwarder) Changed() <-chan struct{} { return f.changed }
 
