@@ -10,7 +10,6 @@ import (
 
 	"rhid/internal/sys/claim"
 	"rhid/internal/sys/nft"
-	"rhid/internal/sys/ruleset"
 	"rhid/internal/sys/sysctl"
 	"rhid/internal/sys/vrf"
 )
@@ -71,13 +70,14 @@ func (r *reconciler) reconcile(desired Desired) Status {
 }
 
 // seemsIntact is a cheap substitute for reconcile at rest. It reports that the probes show nothing unusual, that the host's
-// nftables rules are unchanged since the last self-test, and that no old rules remain to be deleted.
+// nftables rules are unchanged since the last self-test, and that no old rules remain to be deleted. The last
+// reconciliation must have succeeded.
 func (r *reconciler) seemsIntact() bool {
 	if !r.prober.slow || r.prober.sendFailed || r.tables.unpruned > 0 {
 		return false
 	}
-	generation := ruleset.Generation()
-	return generation != "" && generation == r.selfTest.generation
+	rules := r.tables.installed.kernel
+	return rules.IsIntact() && rules.Generation() == r.selfTest.generation
 }
 
 func (r *reconciler) findVRFs() error {
