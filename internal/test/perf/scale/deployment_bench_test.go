@@ -22,7 +22,7 @@ const (
 	// deploymentWindow is a multiple of the intervals of gossip's exchanges and of the standby probes.
 	deploymentWindow = 15 * time.Second
 	// settlingTime outlasts the fast probes that follow a start or a move.
-	settlingTime = 10 * time.Second
+	settlingTime = 15 * time.Second
 	// idleTerminals are spread over the four services.
 	idleTerminals = 4000
 	manyNodes     = 16

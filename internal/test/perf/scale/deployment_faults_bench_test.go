@@ -114,7 +114,7 @@ func (r *trial) timeReset() time.Duration {
 	terminals := r.Node("client-bj").StartTerminals(r.address, lab.TerminalOptions{Held: 20})
 	r.standby.Rhid("drain", "node:"+r.main.Name)
 	r.awaitService(r.standby)
-	<-time.After(settlingTime / 2)
+	<-time.After(settlingTime / 3)
 	if result := terminals.Result(); result.Losses() > 0 {
 		r.t.Fatalf("the drain has not retained the connections: %v", result)
 	}
