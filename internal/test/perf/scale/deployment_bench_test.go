@@ -31,7 +31,7 @@ const (
 )
 
 // TestDeployment compares the latest release with this tree in the reference deployment, which runs twice at the same time.
-// RHID_CASES is a regular expression that selects from ospf/rest, ospf/terminals, ospf/faults, bgp/rest, bgp/terminals and 16-nodes.
+// RHID_CASES is a regular expression that selects from ospf/rest, ospf/terminals, ospf/faults/NAME, bgp/rest, bgp/terminals and 16-nodes.
 // docs/reference/figures.md describes the method.
 func TestDeployment(t *testing.T) {
 	cases, err := regexp.Compile(os.Getenv("RHID_CASES"))
@@ -43,8 +43,10 @@ func TestDeployment(t *testing.T) {
 		name := string(protocol)
 		rest := cases.MatchString(name + "/rest")
 		terminals := cases.MatchString(name + "/terminals")
-		faults := protocol == banklab.OSPF && cases.MatchString(name+"/faults")
-		if !rest && !terminals && !faults {
+		faults := slices.DeleteFunc(deploymentFaults(), func(f deploymentFault) bool {
+			return protocol != banklab.OSPF || !cases.MatchString(name+"/faults/"+f.name)
+		})
+		if !rest && !terminals && len(faults) == 0 {
 			continue
 		}
 		t.Run(name, func(t *testing.T) {
@@ -55,8 +57,8 @@ func TestDeployment(t *testing.T) {
 			if terminals {
 				figures.Report(t, "deployment-"+name+"-terminals", pair.costTableWithTerminals(t))
 			}
-			if faults {
-				figures.Report(t, "deployment-"+name+"-faults", pair.faultTable(t))
+			if len(faults) > 0 {
+				figures.Report(t, "deployment-"+name+"-faults", pair.faultTable(t, faults))
 			}
 		})
 	}

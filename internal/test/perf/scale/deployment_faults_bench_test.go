@@ -45,13 +45,12 @@ func deploymentFaults() []deploymentFault {
 }
 
 // faultTable causes each fault in both deployments at once. RHID_RUNS repeats them.
-func (pair deployments) faultTable(t *testing.T) string {
+func (pair deployments) faultTable(t *testing.T, faults []deploymentFault) string {
 	t.Helper()
 	runs, err := strconv.Atoi(cmp.Or(os.Getenv("RHID_RUNS"), "1"))
 	if err != nil {
 		t.Fatalf("RHID_RUNS: %v", err)
 	}
-	faults := deploymentFaults()
 	seconds := make([][2][]float64, len(faults))
 	for turn := range runs * len(faults) {
 		row := turn % len(faults)
