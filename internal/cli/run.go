@@ -59,9 +59,6 @@ elections with the node that really has each VIP.`,
 			err = withLogger(cmp.Or(level, opts.Config.Log.Level), cmp.Or(format, opts.Config.Log.Format), func(log *slog.Logger) error {
 				opts.Log = log
 				lockMemory(log)
-				if err := setTimerSlack(); err != nil {
-					log.Debug("the timer slack is not set, so the daemon wakes more often", "reason", err)
-				}
 				return runDaemon(cmd.Context(), opts)
 			})
 			if errors.As(err, new(failedStartError)) {
