@@ -10,9 +10,13 @@ func SameServiceState(s, o ServiceState) bool {
 		s.LANFault == o.LANFault
 	sameHandover := s.Handover == o.Handover && s.Backup == o.Backup &&
 		s.HandoverDetail == o.HandoverDetail && s.HandoverSince.Equal(o.HandoverSince)
-	sameFitness := s.State == o.State && s.Maintenance == o.Maintenance && s.NeverFailed == o.NeverFailed && s.ProxyDown == o.ProxyDown &&
+	return sameFitness(&s, &o) && sameExport && sameEvidence && sameClients(&s, &o) && sameHandover &&
+		sameForwarding(s.Forwarding, o.Forwarding)
+}
+
+func sameFitness(s, o *ServiceState) bool {
+	return s.State == o.State && s.Maintenance == o.Maintenance && s.NeverFailed == o.NeverFailed && s.ProxyDown == o.ProxyDown &&
 		sameAttempt(s.LastAttempt(), o.LastAttempt()) && slices.Equal(s.FailedPorts, o.FailedPorts)
-	return sameFitness && sameExport && sameEvidence && sameClients(&s, &o) && sameHandover && sameForwarding(s.Forwarding, o.Forwarding)
 }
 
 func sameClients(s, o *ServiceState) bool {

@@ -7,13 +7,14 @@ import (
 	"time"
 
 	"rhid/internal/api/control"
+	"rhid/internal/sys/async"
 	"rhid/services"
 )
 
 func TestRestartedNodeThatCannotTakeOver(t *testing.T) {
 	p := startPair(t)
 	must(t, os.Remove(p.b.dir+"/ready"))
-	for began := time.Now(); ; time.Sleep(50 * time.Millisecond) {
+	for began := time.Now(); async.Sleep(t.Context(), 50*time.Millisecond); {
 		if s, err := p.a.client.Status(t.Context()); err == nil && len(s.Obstacles) > 0 {
 			break
 		} else if time.Since(began) > time.Minute {

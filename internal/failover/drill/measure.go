@@ -187,13 +187,11 @@ func (m *measurement) measureFailover(s *view.Service, plan *services.Decision, 
 	}
 }
 
-// measureSite reports that the site's probes of some VIP are lost, and that no served client contradicts them.
-func (m *measurement) measureSite(s *view.Service, site *siteReach, isTesting bool) (lost bool) {
+// readProbes returns the nodes that answer a site's probes, in order. lost means that the probes of some VIP are lost,
+// and that no served client contradicts them. lostPort names a port that fails although its VIP is reached.
+func (m *measurement) readProbes(s *view.Service, site *siteReach) (answering []string, lost bool, lostPort string) {
 	// A result that names a node that has withdrawn is stale: the loss has not been noticed yet.
 	announces := func(node string) bool { return s.Reported(node).Announcing }
-	victim := func(node string) bool { return m.drill.spec.fails(node, s.Name) }
-	var answering []string
-	lostPort := ""
 	for node, vips := range site.probed {
 		state := s.Reported(node)
 		if state.Fitness == services.Unknown || state.Code == services.CodeNoRouter { // the node itself is down or has no uplink
@@ -211,9 +209,15 @@ func (m *measurement) measureSite(s *view.Service, site *siteReach, isTesting bo
 			}
 		}
 	}
-	recovered := len(answering) > 0 && !lost && !slices.ContainsFunc(answering, victim)
 	slices.Sort(answering)
-	answering = slices.Compact(answering)
+	return slices.Compact(answering), lost, lostPort
+}
+
+// measureSite records who serves a site, and reports that its probes are lost.
+func (m *measurement) measureSite(s *view.Service, site *siteReach, isTesting bool) bool {
+	victim := func(node string) bool { return m.drill.spec.fails(node, s.Name) }
+	answering, lost, lostPort := m.readProbes(s, site)
+	recovered := len(answering) > 0 && !lost && !slices.ContainsFunc(answering, victim)
 	if isTesting {
 		site.lostPort = lostPort
 		if len(answering) > 0 && !slices.ContainsFunc(answering, victim) {
