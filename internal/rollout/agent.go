@@ -128,6 +128,7 @@ func encode(answer reply, failure error) []byte {
 func (a *Agent) handle(ctx context.Context, r request) (answer reply, err error) {
 	switch {
 	case r.Op == opInspect:
+		a.host.TellsOutages = true
 		answer.Host = &a.host
 		err = a.inspect(ctx, &r)
 	case r.Op == opHistory, r.Op == opFetch:

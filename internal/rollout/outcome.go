@@ -57,6 +57,9 @@ func (r *Rollout) Outages(since time.Time) []control.ServiceOutage {
 		return nil
 	}
 	for _, n := range r.nodes {
+		if n.host == nil || !n.host.TellsOutages {
+			continue
+		}
 		if answer, err := n.agent.call(request{Op: opOutages, Last: time.Since(since)}); err == nil {
 			return r.before.OwnOutages(answer.Outages)
 		}

@@ -93,6 +93,8 @@ type hostState struct {
 	Fingerprints map[string]fingerprint `json:"fingerprints,omitzero"` // of the compared files that exist; nil if they are unknown
 	Revisions    []Revision             `json:"revisions,omitempty"`   // oldest first
 	Data         map[string]string      `json:"data,omitempty"`        // the checksum of each data file, by its path
+
+	TellsOutages bool `json:"tells_outages,omitempty"` // The agent knows opOutages, which those of 0.7.0 do not.
 }
 
 // inForce reports whether the node runs the configuration that is in its files.
