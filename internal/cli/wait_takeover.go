@@ -39,10 +39,11 @@ func (w *waiter) warnOfObstacles(cmd *cobra.Command) []control.Obstacle {
 	if !w.undrain {
 		return nil
 	}
-	var err error
-	if w.status, err = w.client.Status(cmd.Context()); err != nil {
+	status, err := w.client.Status(cmd.Context())
+	if err != nil {
 		return nil // The override has been applied all the same.
 	}
+	w.status = status
 	lasting := slices.DeleteFunc(w.obstacles(), func(o control.Obstacle) bool {
 		return o.Starting || o.Reason.Code == services.CodeBlocked
 	})

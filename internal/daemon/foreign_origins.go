@@ -92,7 +92,11 @@ func (d *Daemon) watchOrigins(ctx context.Context, settings readback.Settings) e
 // Read-back reports a routing daemon that cannot be queried. Such a daemon shows no stranger, unless it is only slow.
 func (d *Daemon) lookUpOrigins(ctx context.Context, finder *readback.OriginFinder, all bool) (took time.Duration, inDoubt bool) {
 	var vips []netip.Prefix
-	if d.inLoop(ctx, func(l *loop) error { vips = l.foreignRoutes.ospf.choose(l.m, all); return nil }) != nil {
+	chooseVIPs := func(l *loop) error {
+		vips = l.foreignRoutes.ospf.choose(l.m, all)
+		return nil
+	}
+	if d.inLoop(ctx, chooseVIPs) != nil {
 		return 0, false
 	}
 	began := time.Now()
@@ -119,7 +123,8 @@ func (w *originWatch) choose(m *model.Model, all bool) []netip.Prefix {
 			continue
 		}
 		for _, vip := range service.Conf.VIPs {
-			if w.vips[vip] = previous[vip]; w.vips[vip] == nil {
+			w.vips[vip] = previous[vip]
+			if w.vips[vip] == nil {
 				w.vips[vip] = new(watchedVIP)
 			}
 			w.vips[vip].service = service
