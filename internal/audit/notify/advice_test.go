@@ -121,7 +121,8 @@ func TestAdviceFollowsTheCause(t *testing.T) {
 			defer mu.Unlock()
 			var lines []string
 			if verb != "" {
-				lines = []string{fmt.Sprintf("warning: forwarding b %s at a: %s%s", verb, cause, adviceOf(control.AlarmForwarding, cause))}
+				advice := adviceOf(control.AlarmForwarding, cause)
+				lines = []string{fmt.Sprintf("warning: forwarding b %s at a: %s | cause=%[2]s%s", verb, cause, advice)}
 			}
 			if diff := cmp.Diff(lines, got); diff != "" {
 				t.Errorf("%s (-want +got):\n%s", when, diff)

@@ -51,6 +51,8 @@ type Alert struct {
 	recordID uint64       // of an event's journal record; zero for an alarm
 	source   sourceRecord // the journal record that the alert tells of
 	maxText  int          // byte limit of Text; zero for none
+
+	mergedFields []control.AlarmFields // of the other alarms that share this alert's line
 }
 
 // sourceRecord identifies a record in the journal. It is zero for an alert without one.
@@ -76,22 +78,33 @@ func (a Alert) currentState() control.ServiceState {
 	return a.ServiceState
 }
 
-// Text returns the alert as one line without control characters. A firing alarm or a failover ends with its advice.
-// If the line is too long for the receiver, the evidence is cut and the advice stays.
+// Text returns the alert as one line without control characters. A firing alarm or a failover ends with its fields
+// and its advice. If the line is too long for the receiver, the evidence is cut and that ending stays.
 func (a Alert) Text() string {
 	text := printable(a.drillMark() + strings.TrimSpace(a.statement()))
-	advice := ""
-	if a.Advice != "" && a.State != stateResolved {
-		advice = " | What to do: " + printable(a.Advice)
-	}
+	ending := a.ending()
 	switch {
 	case a.maxText == 0:
-		return text + advice
-	case len(advice) > a.maxText/2:
-		return truncate(text+advice, a.maxText)
+		return text + ending
+	case len(ending) > a.maxText/2:
+		return truncate(text+ending, a.maxText)
 	default:
-		return truncate(text, a.maxText-len(advice)) + advice
+		return truncate(text, a.maxText-len(ending)) + ending
 	}
+}
+
+// ending returns the fields and the advice. A resolved alarm needs neither.
+func (a Alert) ending() (text string) {
+	if a.State == stateResolved {
+		return ""
+	}
+	if fields := a.fieldsText(); fields != "" {
+		text = " | " + fields
+	}
+	if a.Advice != "" {
+		text += " | What to do: " + printable(a.Advice)
+	}
+	return text
 }
 
 // statement says what has happened.

@@ -112,4 +112,38 @@ func TestEveryFieldOfAnAlarmReachesTheReceivers(t *testing.T) {
 	if diff := cmp.Diff(texts, alerts[0].Annotations); diff != "" {
 		t.Errorf("alertmanager (-want +got):\n%s", diff)
 	}
+
+	alert := n.newAlert(&event)
+	alert.Detail = strings.Repeat("long ", 10000) // It is cut, and the fields are not.
+	trap := n.snmpVariables(&alert)
+	lines := map[string]string{
+		"syslog": formatSyslog(alert, "", 16, "a", maxDatagramBytes),
+		"snmp":   fmt.Sprint(trap[len(trap)-1].Value),
+	}
+	for _, format := range []string{"slack", "dingtalk", "wecom", "feishu"} {
+		var message json.RawMessage
+		render(format, &message)
+		lines[format] = string(message)
+	}
+	for receiver, line := range lines {
+		for name, text := range texts {
+			if !strings.Contains(line, name+"="+text) {
+				t.Errorf("%s lacks %s=%s: %s", receiver, name, text, line)
+			}
+		}
+	}
+}
+
+func TestLineOfSeveralNodesHasTheFieldsOfAll(t *testing.T) {
+	n := newNotifier(config.Notify{})
+	var message Message
+	for i, node := range []string{"a", "b"} {
+		message.Alerts = append(message.Alerts, n.newAlert(&control.Event{
+			Node: node, Kind: "alarm", Code: control.AlarmCannotServe, Subject: "web@" + node, Service: "web", What: stateFiring,
+			Alarm: &control.AlarmFields{AffectedNode: node, Ports: []int{80, 8001 + i}},
+		}))
+	}
+	if text := message.Text(); strings.Contains(text, "\n") || !strings.Contains(text, " | affected_node=a,b ports=80,8001,8002 | ") {
+		t.Errorf("want one line with the ports of both nodes, got %q", text)
+	}
 }

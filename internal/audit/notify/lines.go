@@ -76,6 +76,7 @@ func mergeAlerts(group *control.AlarmGroup, alerts []Alert, members []int) Alert
 	merged.Began = group.Since
 	for _, i := range members[1:] {
 		other := &alerts[i]
+		merged.mergedFields = append(merged.mergedFields, other.AlarmFields)
 		if other.NodeDescription != merged.NodeDescription {
 			merged.NodeDescription = ""
 		}

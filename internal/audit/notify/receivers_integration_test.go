@@ -259,7 +259,7 @@ func snmptrapd(version int) func(*receiver) (config.Notify, func()) {
 			"-Lf", r.dir+"/got", "127.0.0.1:10162")
 		r.until("snmptrapd", func() string { return listening("udp", 10162) }, "yes")
 		return config.Notify{SNMP: s}, func() {
-			r.has("got", "RHID-MIB::rhidServiceState.0", `RHID-MIB::rhidAdvice.0 = STRING: "`)
+			r.has("got", "RHID-MIB::rhidServiceState.0", `RHID-MIB::rhidAdvice.0 = STRING: "`, "RHID-MIB::rhidFields.0")
 			r.has("got", "RHID-MIB::rhidAlarmBegins", "RHID-MIB::rhidAlarmEnds", "RHID-MIB::rhidName.0 = STRING: no-holder",
 				"RHID-MIB::rhidSubject.0 = STRING: pos", "RHID-MIB::rhidHost.0 = STRING:")
 		}

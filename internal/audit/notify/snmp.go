@@ -105,8 +105,9 @@ func (n *Notifier) snmpVariables(a *Alert) []gosnmp.SnmpPDU {
 		oid := fmt.Sprintf("%s.1.%d.0", mib, i+1)
 		vars = append(vars, gosnmp.SnmpPDU{Name: oid, Type: gosnmp.OctetString, Value: truncate(printable(text), 255)})
 	}
+	fields := gosnmp.SnmpPDU{Name: mib + ".1.11.0", Type: gosnmp.OctetString, Value: a.fieldsText()}
 	if !a.isAlarm() {
-		return vars
+		return append(vars, fields)
 	}
 	advice := ""
 	if a.State == stateFiring {
@@ -115,6 +116,7 @@ func (n *Notifier) snmpVariables(a *Alert) []gosnmp.SnmpPDU {
 	return append(vars, // after the objects that the notifications list, as RFC 3416, 4.2.6 allows
 		gosnmp.SnmpPDU{Name: mib + ".1.9.0", Type: gosnmp.OctetString, Value: string(a.currentState())},
 		gosnmp.SnmpPDU{Name: mib + ".1.10.0", Type: gosnmp.OctetString, Value: advice},
+		fields,
 	)
 }
 
