@@ -2,7 +2,6 @@ package web
 
 import (
 	"context"
-	"strings"
 	"time"
 
 	"rhid/internal/api/report"
@@ -61,9 +60,7 @@ func (s *server) hosts(ctx context.Context, own host, nodes []column) []host {
 func (s *server) ask(ctx context.Context, node string, answer chan<- host) {
 	l, err := s.src.Local(ctx, node)
 	if err != nil {
-		// The page names the node and says "No answer" itself.
-		why := strings.TrimPrefix(strings.TrimPrefix(err.Error(), node+" "), "does not answer: ")
-		answer <- host{Local: new(report.Local), Node: node, Missing: why}
+		answer <- host{Local: new(report.Local), Node: node, Missing: err.Error()}
 		return
 	}
 	answer <- host{Local: l, Node: node, behind: time.Since(l.Now)}

@@ -52,7 +52,7 @@ func TestBrowsersSharePeerQueries(t *testing.T) {
 		if n, most := src.asked.Load(), 2*int32(1+time.Since(began)/peerQueryInterval); n < most/2 || n > most {
 			t.Errorf("%d questions in %v", n, time.Since(began))
 		}
-		if why := v.Reports[2].Missing; why != "it hangs" {
+		if why := v.Reports[2].Missing; why != "c does not answer: it hangs" {
 			t.Errorf("of the host that hangs the page says %q", why)
 		}
 		if v.events(nil); len(v.Events) != 1 || v.Events[0].Time.Before(began) {
