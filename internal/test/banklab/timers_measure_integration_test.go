@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -62,6 +63,13 @@ func timersCases() []timersCase {
 			})
 			l.awaitService("lb-bj-2", 0)
 		}},
+		{"a dead proxy while the branches remember the standby's withdrawal", func(l *timersLab) {
+			l.drainAndReturn()
+			time.Sleep(lsaRest)
+			l.ForgetFlushedLSAs(append(banklab.Nodes(), banklab.SiteRouters()...)...)
+			l.killProxy("lb-bj-1", "lb-bj-2")
+			time.Sleep(banklab.RejectedLSAWait)
+		}},
 		{"a drain and its return", (*timersLab).drainAndReturn},
 		{"a dead proxy", func(l *timersLab) { l.killProxy("lb-bj-1", "lb-bj-2") }},
 		{"a silent host", func(l *timersLab) { l.silence("lb-bj-1", "lb-bj-2") }},
@@ -83,19 +91,25 @@ func timersCases() []timersCase {
 }
 
 // TestWhatFasterTimersBuy measures the clients' outages with FRR's default SPF and LSA timers on every router, and with
-// the faster ones of the manual. Of two faults it measures the second. RHID_RUNS repeats it.
+// the faster ones of the manual. Of two faults it measures the second. RHID_RUNS repeats it, and the regular expression
+// RHID_CASES selects cases.
 func TestWhatFasterTimersBuy(t *testing.T) {
 	runs, err := strconv.Atoi(cmp.Or(os.Getenv("RHID_RUNS"), "1"))
 	if err != nil {
 		t.Fatalf("RHID_RUNS: %v", err)
 	}
+	selected, err := regexp.Compile(os.Getenv("RHID_CASES"))
+	if err != nil {
+		t.Fatalf("RHID_CASES: %v", err)
+	}
+	cases := slices.DeleteFunc(timersCases(), func(c timersCase) bool { return !selected.MatchString(c.name) })
 	l := startTimersLab(t)
 	timers := []struct{ name, commands string }{
 		{"default", "no timers throttle spf\nno timers throttle lsa all\nno timers lsa min-arrival"},
 		{"faster", "timers throttle spf 0 50 1000\ntimers throttle lsa all 0\ntimers lsa min-arrival 0"},
 	}
 	for range runs {
-		for _, c := range timersCases() {
+		for _, c := range cases {
 			for _, set := range timers {
 				for _, router := range append(banklab.SiteRouters(), "branch-bj", "branch-sh") {
 					l.Node(router).Must("vtysh", "-c", "configure\nrouter ospf\n"+set.commands)
