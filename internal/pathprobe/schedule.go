@@ -45,7 +45,7 @@ const (
 type schedule struct {
 	vips, peers rotation
 	reverse     rotation
-	waysOut     []*target // the tests of the host's gateway, which are due at every steady tick
+	waysOut     []*target // the tests of the host's gateway, which are outside the rotation
 	queue       []*target // due at the fast rate, longest waiting first
 	previous    []*target // probed in the last tick
 	surprises   int       // changed results of Steady targets in this generation
@@ -166,7 +166,7 @@ func (p *Prober) dueProbes(now time.Time, keys [][]byte) (batch []datagram, next
 		due = s.peers.take(due, peerBudget)
 		due = s.reverse.take(due, steadyBudget)
 		for _, t := range s.waysOut {
-			if len(t.paths) > 0 && !t.queued {
+			if len(t.paths) > 0 && !t.queued && p.isWayOutDue(t, now) {
 				due = append(due, t)
 			}
 		}
@@ -182,7 +182,8 @@ func (p *Prober) dueProbes(now time.Time, keys [][]byte) (batch []datagram, next
 	}
 	s.previous = s.takeQueued(due)
 	s.nextTick = next
-	for _, t := range s.previous {
+	for i, t := range s.previous {
+		t.choosePaths(i < len(due), now)
 		batch = p.appendProbes(batch, t, now)
 	}
 	return batch, next

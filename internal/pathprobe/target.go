@@ -23,6 +23,7 @@ type target struct {
 	retry   bool // queued only for an unanswered probe
 	result  Result
 
+	turns      turns     // of a VIP or an uplink
 	arrivals   arrivals  // of a VIP
 	wayOut     *wayOut   // of a gateway's test
 	troubles   *Troubles // of a ToNode target
@@ -222,12 +223,12 @@ func (t *target) probedPaths(yield func(*path) bool) {
 			p.waiting = true
 			p.firstSent = t.paths[0].firstSent
 		}
-		if (p.probes != Echo || doubted) && !yield(p) {
+		if (p.probes != Echo || doubted) && t.turns.includes(p) && !yield(p) {
 			return
 		}
 	}
 	for _, p := range t.paths {
-		if !yield(p) {
+		if t.turns.includes(p) && !yield(p) {
 			return
 		}
 	}

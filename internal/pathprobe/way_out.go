@@ -3,6 +3,7 @@ package pathprobe
 import (
 	"net/netip"
 	"slices"
+	"time"
 )
 
 // Probes leave through the BGP neighbours, but the answers to clients leave through the host's gateway, such as a VRRP address.
@@ -63,6 +64,14 @@ func (p *Prober) updateWaysOut(group *egressGroup, gateways []Gateway) {
 			p.setGateways(t, both)
 		}
 	}
+}
+
+// isWayOutDue reports whether a steady tick probes a test. That of a VIP counts only while that of another site is not answered,
+// so until then it needs only to be known to pass.
+func (p *Prober) isWayOutDue(t *target, now time.Time) bool {
+	toSite := p.targets[Target{Kind: GatewayToSite, VIP: t.VIP}]
+	isReserve := t.Kind == GatewayToVIP && len(toSite.result.Nodes) > 0 && !toSite.awaitsAnswer()
+	return !isReserve || now.Sub(t.paths[0].sentAt) > pathProbeInterval-fastInterval
 }
 
 // prepareWayOut runs before each probe of a test. It chooses the probe to repeat, and counts the last one if only the gateway has lost it.
