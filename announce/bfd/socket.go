@@ -16,7 +16,6 @@ import (
 	"golang.org/x/sys/unix"
 
 	"rhid/internal/sys/capture"
-	"rhid/internal/sys/ipaddr"
 	"rhid/internal/sys/rawsock"
 	"rhid/internal/sys/vrf"
 )
@@ -55,12 +54,14 @@ type ports struct {
 }
 
 type listener struct {
-	key  listenKey
-	conn *net.UDPConn
-	raw  syscall.RawConn
-	buf  [maxPacket + 1]byte
-	oob  [128]byte
+	key    listenKey
+	conn   *net.UDPConn
+	raw    syscall.RawConn
+	reader *rawsock.Reader
 }
+
+// controlSize holds the control messages of one packet.
+const controlSize = 128
 
 // datagram is a received packet. body is valid only until the next read.
 type datagram struct {
@@ -84,7 +85,11 @@ func listen(k listenKey, port uint16) (*listener, error) {
 	if err != nil {
 		return nil, fmt.Errorf("listening for BFD on UDP port %d: %w", port, err)
 	}
-	return &listener{key: k, conn: conn, raw: raw}, nil
+	reader, err := rawsock.NewReader(conn, maxPacket+1, controlSize)
+	if err != nil {
+		return nil, errors.Join(err, conn.Close())
+	}
+	return &listener{key: k, conn: conn, raw: raw, reader: reader}, nil
 }
 
 // open opens a socket in the family and VRF of k. options runs before it is bound.
@@ -118,23 +123,15 @@ func (l *listener) serve(ready func()) error {
 	})
 }
 
-func (l *listener) next() (d datagram, ok bool) {
-	cerr := l.raw.Control(func(fd uintptr) { d, ok = l.recv(int(fd)) })
-	return d, ok && cerr == nil // cerr means that the socket is closed
-}
-
-func (l *listener) recv(fd int) (datagram, bool) {
-	for {
-		n, oobn, _, from, err := unix.Recvmsg(fd, l.buf[:], l.oob[:], unix.MSG_DONTWAIT)
-		if err != nil && !errors.Is(err, unix.EINTR) {
-			return datagram{}, false // usually EAGAIN; other errors are left to the next call
-		}
-		if err == nil {
-			d := datagram{from: address(from), fromPort: ipaddr.OfSocket(from).Port(), hops: l.key.hops, body: l.buf[:n]}
-			d.ttl, d.to = l.header(l.oob[:oobn])
-			return d, true
-		}
+// next returns a queued datagram. An error ends the reading too, and is left to the next call.
+func (l *listener) next() (datagram, bool) {
+	received, ok := l.reader.Poll()
+	if !ok {
+		return datagram{}, false
 	}
+	d := datagram{from: senderOf(&received), fromPort: received.From.Port(), hops: l.key.hops, body: received.Payload}
+	d.ttl, d.to = l.header(received.Control)
+	return d, true
 }
 
 // header returns the TTL or hop limit and the destination from the control messages, or zero values if they are absent.
@@ -155,22 +152,24 @@ func (l *listener) header(oob []byte) (hopLimit int, to netip.Addr) {
 	return cm.TTL, to.Unmap()
 }
 
-func address(sa unix.Sockaddr) netip.Addr {
-	switch sa := sa.(type) {
-	case *unix.SockaddrInet4:
-		return netip.AddrFrom4(sa.Addr)
-	case *unix.SockaddrInet6:
-		a := netip.AddrFrom16(sa.Addr)
-		if !a.IsLinkLocalUnicast() {
-			return a
+// senderOf returns the sender's address, with its zone if it is link-local.
+func senderOf(d *rawsock.Datagram) netip.Addr {
+	from := d.From.Addr()
+	if from.Is6() && from.IsLinkLocalUnicast() {
+		if ifi, err := net.InterfaceByIndex(d.Zone); err == nil {
+			return from.WithZone(ifi.Name)
 		}
-		if ifi, err := net.InterfaceByIndex(int(sa.ZoneId)); err == nil {
-			return a.WithZone(ifi.Name)
-		}
-		return a
-	default:
-		return netip.Addr{}
 	}
+	return from
+}
+
+// send sends a packet. The raw call is cheaper, but knows no zone and explains no error.
+func send(conn *net.UDPConn, to netip.AddrPort, packet []byte) error {
+	if to.Addr().Zone() == "" && rawsock.Send(conn, to, packet, nil) == nil {
+		return nil
+	}
+	_, err := conn.WriteToUDPAddrPort(packet, to)
+	return err
 }
 
 // dial opens the sending socket for a peer.

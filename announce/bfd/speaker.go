@@ -177,7 +177,7 @@ func (s *Speaker) sendDue(e *entry, now time.Time) {
 			continue // the status has the error, and reopen retries
 		}
 		to := netip.AddrPortFrom(e.peer.Address, s.ports.dial[e.hops])
-		_, e.sendErr = e.conn.WriteToUDPAddrPort(b, to)
+		e.sendErr = send(e.conn, to, b)
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"rhid/internal/sys/beat"
+	"rhid/internal/sys/rawsock"
 )
 
 // Peers are probed with unicast ARP probes (RFC 5227). The peer's kernel answers
@@ -67,7 +68,8 @@ func (p *prober) open(device int) error {
 	for _, option := range []int{unix.SO_SNDBUFFORCE, unix.SO_RCVBUFFORCE} {
 		_ = unix.SetsockoptInt(socket, unix.SOL_SOCKET, option, probeBufferSize) // refused in a user namespace
 	}
-	if err = unix.Bind(socket, p.linkAddress(p.mac)); err != nil {
+	protocol := binary.NativeEndian.Uint16(binary.BigEndian.AppendUint16(nil, unix.ETH_P_ARP))
+	if err = unix.Bind(socket, &unix.SockaddrLinklayer{Protocol: protocol, Ifindex: device}); err != nil {
 		p.close()
 	}
 	return err
@@ -78,13 +80,6 @@ func (p *prober) close() {
 		unix.Close(p.socket)
 		p.device = 0
 	}
-}
-
-func (p *prober) linkAddress(mac [6]byte) *unix.SockaddrLinklayer {
-	protocol := binary.NativeEndian.Uint16(binary.BigEndian.AppendUint16(nil, unix.ETH_P_ARP))
-	address := &unix.SockaddrLinklayer{Protocol: protocol, Ifindex: p.device, Halen: uint8(len(mac))}
-	copy(address.Addr[:], mac[:])
-	return address
 }
 
 func (p *prober) setPeers(endpoints map[string]endpoint) {
@@ -183,14 +178,14 @@ func (p *prober) send(to [6]byte, target string, size int) bool {
 	copy(packet, arpRequestHeader)
 	copy(packet[8:], p.mac[:])
 	copy(packet[24:], target)
-	err := unix.Sendto(p.socket, packet, 0, p.linkAddress(to))
+	err := rawsock.Descriptor(p.socket).SendOnLink(p.device, string(to[:]), unix.ETH_P_ARP, packet)
 	return err == nil || errors.Is(err, unix.ENOBUFS)
 }
 
 func (p *prober) readReplies() {
 	var packet [arpSize]byte
 	for range maxRepliesPerRound {
-		n, err := unix.Read(p.socket, packet[:])
+		n, err := rawsock.Descriptor(p.socket).Read(packet[:])
 		if err != nil {
 			return
 		}

@@ -41,7 +41,7 @@ type Host struct {
 	packet   *os.File       // sends all probes, and receives IPv4
 	packet6  *os.File       // receives IPv6
 	netlink  *netlink.Handle
-	local    localAddresses
+	local    *localAddresses
 	replies  conntrack.Replies
 	redirect atomic.Pointer[Redirect]
 }
@@ -85,7 +85,10 @@ func (h *Host) open(self nodeID) (err error) {
 // Close releases the sockets. Receive must have returned.
 func (h *Host) Close() {
 	h.closeSockets()
-	h.local.close()
+	if h.local != nil {
+		h.local.close()
+		h.local = nil
+	}
 	h.replies.Close()
 	if h.netlink != nil {
 		h.netlink.Close()

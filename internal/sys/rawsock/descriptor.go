@@ -1,7 +1,7 @@
 package rawsock
 
 import (
-	"errors"
+	"cmp"
 	"syscall"
 )
 
@@ -9,7 +9,7 @@ import (
 func Control(conn syscall.RawConn, f func(fd int) error) error {
 	var err error
 	closed := conn.Control(func(fd uintptr) { err = f(int(fd)) })
-	return errors.Join(closed, err)
+	return cmp.Or(closed, err)
 }
 
 // WithDescriptor is Control for a connection, a listener or a file.

@@ -17,6 +17,7 @@ import (
 type Datagram struct {
 	Payload, Control []byte
 	From             netip.AddrPort // without a zone; zero unless the socket is an IP socket
+	Zone             int            // the interface of a link-local IPv6 sender; only a Reader sets it
 }
 
 // Reader reads one non-blocking socket from one goroutine.
@@ -49,10 +50,26 @@ func NewReader(socket syscall.Conn, size, controlSize int) (*Reader, error) {
 func (r *Reader) Read() (Datagram, bool) {
 	for r.conn.Read(r.receive) == nil {
 		if r.errno == 0 {
-			return Datagram{Payload: r.payload[:r.size], Control: r.control[:r.header.Controllen], From: addressOf(&r.from)}, true
+			return r.datagram(), true
 		}
 	}
 	return Datagram{}, false
+}
+
+// Poll returns the next datagram without waiting. It reports false if there is none, and after an error.
+func (r *Reader) Poll() (Datagram, bool) {
+	if r.conn.Control(func(fd uintptr) { r.receive(fd) }) != nil || r.errno != 0 {
+		return Datagram{}, false
+	}
+	return r.datagram(), true
+}
+
+func (r *Reader) datagram() Datagram {
+	d := Datagram{Payload: r.payload[:r.size], Control: r.control[:r.header.Controllen], From: addressOf(&r.from)}
+	if r.from.Addr.Family == unix.AF_INET6 {
+		d.Zone = int((*unix.RawSockaddrInet6)(unsafe.Pointer(&r.from)).Scope_id)
+	}
+	return d
 }
 
 // Address is an IP address and port in the kernel's form.
@@ -87,43 +104,14 @@ func Connect(fd int, to *Address) error {
 // The address must have the socket's family, and its zone is ignored.
 func Send(socket syscall.Conn, to netip.AddrPort, payload, control []byte) error {
 	address := NewAddress(to, 0)
-	return send(socket, unsafe.Pointer(&address.raw), address.size, payload, control)
+	return WithDescriptor(socket, func(fd int) error {
+		return Descriptor(fd).send(unsafe.Pointer(&address.raw), address.size, payload, control)
+	})
 }
 
 // SendOnLink is Send for a packet socket of the type SOCK_DGRAM. The protocol is an EtherType.
 func SendOnLink(socket syscall.Conn, ifindex int, hardwareAddress string, protocol uint16, packet []byte) error {
-	// This is struct sockaddr_ll with room for any hardware address. The kernel refuses one that is shorter than the
-	// device's, and the usual 8 bytes hold neither that of an IPv6 tunnel nor that of InfiniBand.
-	var link struct {
-		Family   uint16
-		Protocol [2]byte
-		Ifindex  int32
-		Hatype   uint16
-		Pkttype  uint8
-		Halen    uint8
-		Addr     [32]byte
-	}
-	link.Family = unix.AF_PACKET
-	link.Ifindex = int32(ifindex)                           //nolint:gosec // small
-	link.Halen = uint8(copy(link.Addr[:], hardwareAddress)) //nolint:gosec // small
-	binary.BigEndian.PutUint16(link.Protocol[:], protocol)
-	return send(socket, unsafe.Pointer(&link), unsafe.Sizeof(link), packet, nil)
-}
-
-func send(socket syscall.Conn, address unsafe.Pointer, addressSize uintptr, payload, control []byte) error {
-	conn, err := socket.SyscallConn()
-	if err != nil {
-		return err
-	}
-	var errno syscall.Errno
-	err = conn.Control(func(fd uintptr) {
-		header := message(new(unix.Iovec), payload, control, address, addressSize)
-		_, _, errno = unix.RawSyscall(unix.SYS_SENDMSG, fd, uintptr(unsafe.Pointer(&header)), unix.MSG_DONTWAIT)
-	})
-	if err == nil && errno != 0 {
-		return errno
-	}
-	return err
+	return WithDescriptor(socket, func(fd int) error { return Descriptor(fd).SendOnLink(ifindex, hardwareAddress, protocol, packet) })
 }
 
 func message(vector *unix.Iovec, payload, control []byte, address unsafe.Pointer, addressSize uintptr) unix.Msghdr {
