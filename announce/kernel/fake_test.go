@@ -31,13 +31,13 @@ type fake struct {
 	journal []string         // every attempted change
 	changes uint32           // of the lease
 
-	renewals  chan struct{} // signalled at each renewal of the lease
+	renewals  chan uint32 // gets the stamp of each renewal of the lease
 	addrDumps int
 }
 
 func newFake() *fake {
 	return &fake{
-		names: map[int]string{loopback: "lo", 2: "eth0"}, down: map[string]bool{}, refuse: map[string]error{}, renewals: make(chan struct{}, 1),
+		names: map[int]string{loopback: "lo", 2: "eth0"}, down: map[string]bool{}, refuse: map[string]error{}, renewals: make(chan uint32, 1),
 	}
 }
 
@@ -148,7 +148,10 @@ func (f *fake) addAddr(a addr, life time.Duration) error {
 		f.as = slices.DeleteFunc(f.as, same)
 		f.changes++
 		a.stamp = f.changes
-		announce.Signal(f.renewals)
+		select {
+		case f.renewals <- a.stamp:
+		default:
+		}
 	default:
 		f.rs = append(f.rs, localRoute(a))
 	}

@@ -7,17 +7,17 @@ import (
 	"log/slog"
 	"maps"
 	"net/netip"
+	"os"
 	"slices"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
-	"github.com/vishvananda/netlink/nl"
 	"golang.org/x/sys/unix"
 
-	"rhid/announce"
-	"rhid/internal/sys/async"
 	"rhid/internal/sys/owned"
+	"rhid/internal/sys/rawsock"
 	"rhid/internal/sys/vrf"
 )
 
@@ -74,10 +74,12 @@ func (l *lease) untilRenewal(interval time.Duration) time.Duration {
 
 func (c *conf) leased() bool { return c.Lease && len(c.routed) > 0 }
 
+func (a addr) isLease() bool { return a.link == loopback && a.prefix == owned.LeaseAddress() }
+
 // findLease returns the lease address from the kernel, or a zero addr if it is absent.
 func findLease(k stack) (addr, error) {
 	as, err := k.addrs(unix.AF_INET)
-	if i := slices.IndexFunc(as, func(a addr) bool { return a.link == loopback && a.prefix == owned.LeaseAddress() }); i >= 0 {
+	if i := slices.IndexFunc(as, addr.isLease); i >= 0 {
 		return as[i], nil
 	}
 	return addr{}, err
@@ -172,40 +174,51 @@ func Guard(ctx context.Context, s Settings, parent <-chan struct{}, log *slog.Lo
 	return guard(ctx, k, s, parent, renewals, log)
 }
 
-// watchRenewals returns a channel that receives a value when the lease may have been renewed, until ctx ends.
-func watchRenewals(ctx context.Context) (<-chan struct{}, error) {
-	sub, err := nl.Subscribe(unix.NETLINK_ROUTE, unix.RTNLGRP_IPV4_IFADDR)
+// watchRenewals returns a channel that receives the lease's stamp at each renewal, until ctx ends. It may miss renewals.
+func watchRenewals(ctx context.Context) (<-chan uint32, error) {
+	fd, err := unix.Socket(unix.AF_NETLINK, unix.SOCK_RAW|unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC, unix.NETLINK_ROUTE)
 	if err != nil {
 		return nil, err
 	}
-	context.AfterFunc(ctx, sub.Close)
-	renewals := make(chan struct{}, 1)
+	socket := os.NewFile(uintptr(fd), "address changes")
+	context.AfterFunc(ctx, func() { socket.Close() })
+	if err := unix.Bind(fd, &unix.SockaddrNetlink{Family: unix.AF_NETLINK, Groups: unix.RTMGRP_IPV4_IFADDR}); err != nil {
+		return nil, err
+	}
+	reader, err := rawsock.NewReader(socket, os.Getpagesize(), 0)
+	if err != nil {
+		return nil, err
+	}
+	stamps := make(chan uint32)
 	go func() {
-		for ctx.Err() == nil {
-			msgs, _, err := sub.Receive()
-			if err != nil { // A renewal may be among the lost messages.
-				announce.Signal(renewals)
-				async.Sleep(ctx, leasePollInterval)
-			}
-			for _, m := range msgs {
-				if a, ok := parseAddr(m.Data); ok && a.prefix == owned.LeaseAddress() {
-					announce.Signal(renewals)
+		for datagram, open := reader.Read(); open; datagram, open = reader.Read() {
+			messages, _ := syscall.ParseNetlinkMessage(datagram.Payload) // The guard polls for what it misses.
+			for _, m := range messages {
+				if a, ok := parseAddr(m.Data); ok && m.Header.Type == unix.RTM_NEWADDR && a.isLease() {
+					select {
+					case stamps <- a.stamp:
+					case <-ctx.Done():
+					}
 				}
 			}
 		}
 	}()
-	return renewals, nil
+	return stamps, nil
 }
 
-// guard sleeps from each signal of renewals until the next renewal is overdue, and polls from then on.
-func guard(ctx context.Context, k stack, s Settings, parent, renewals <-chan struct{}, log *slog.Logger) error {
+// guard sleeps from each renewal that it is told of until the next renewal is overdue, and polls from then on.
+func guard(ctx context.Context, k stack, s Settings, parent <-chan struct{}, renewals <-chan uint32, log *slog.Logger) error {
 	w := newWorld(k, s, vrf.Device{}, log)
 	overdueAfter := w.conf.Load().renewInterval() + leasePollInterval
 	signalled := false
 	watch := leaseWatch{renewed: time.Now(), timeout: w.conf.Load().leaseTimeout()}
 	var orphaned time.Time
 	for {
-		missed, err := watch.poll(k, time.Now())
+		var missed bool
+		var err error
+		if !signalled {
+			missed, err = watch.poll(k, time.Now())
+		}
 		if missed {
 			err = w.withdrawLeasedRoutes(ctx)
 		}
@@ -218,15 +231,18 @@ func guard(ctx context.Context, k stack, s Settings, parent, renewals <-chan str
 			return nil
 		}
 		watch.sleep = leasePollInterval
-		if signalled && err == nil {
+		if signalled {
 			watch.sleep = max(leasePollInterval, overdueAfter-time.Since(watch.renewed))
 		}
 		signalled = false
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-renewals:
-			signalled = true
+		case stamp := <-renewals:
+			signalled = stamp != watch.stamp
+			if signalled {
+				watch.recordRenewal(stamp, time.Now())
+			}
 		case <-parent:
 			parent = nil
 			orphaned = time.Now()
@@ -240,7 +256,7 @@ type leaseWatch struct {
 	timeout time.Duration
 	sleep   time.Duration // the longest planned pause between the last poll and the next
 	stamp   uint32
-	looked  time.Time // when poll last ran
+	looked  time.Time // when the stamp was last read
 	renewed time.Time // when the stamp was first seen
 }
 
@@ -256,10 +272,15 @@ func (l *leaseWatch) poll(k stack, now time.Time) (missed bool, err error) {
 		return false, err
 	}
 	if lease.prefix.IsValid() && lease.stamp != l.stamp {
-		l.stamp = lease.stamp
-		l.renewed = now
+		l.recordRenewal(lease.stamp, now)
 	}
 	return now.Sub(l.renewed) >= l.timeout, nil
+}
+
+func (l *leaseWatch) recordRenewal(stamp uint32, now time.Time) {
+	l.stamp = stamp
+	l.looked = now
+	l.renewed = now
 }
 
 func (w *World) withdrawLeasedRoutes(ctx context.Context) error {

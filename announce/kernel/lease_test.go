@@ -203,7 +203,7 @@ func TestGuardWithdrawsRoutes(t *testing.T) {
 	})
 }
 
-func TestGuardReadsTheLeaseOncePerRenewal(t *testing.T) {
+func TestGuardDoesNotPollWhileTheLeaseIsRenewed(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		k, stop, _, _ := guarded(t)
 		defer stop()
@@ -214,7 +214,7 @@ func TestGuardReadsTheLeaseOncePerRenewal(t *testing.T) {
 		dumpsBefore, renewalsBefore := counts()
 		<-time.After(10 * time.Second)
 		synctest.Wait()
-		if dumps, renewals := counts(); dumps-dumpsBefore != renewals-renewalsBefore {
+		if dumps, renewals := counts(); dumps != dumpsBefore || renewals == renewalsBefore {
 			t.Errorf("%d reads for %d renewals", dumps-dumpsBefore, renewals-renewalsBefore)
 		}
 	})
