@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -63,7 +64,7 @@ type haproxyFrontend struct {
 	fullListener string
 }
 
-func newHAProxyFrontend(rec []string, columns map[string]int) haproxyFrontend {
+func newHAProxyFrontend(rec []string, columns []string) haproxyFrontend {
 	f := haproxyFrontend{id: haproxyID(rec, columns), status: haproxyColumn(rec, columns, "status")}
 	// A missing number is 0.
 	f.sessions, _ = strconv.ParseUint(haproxyColumn(rec, columns, "scur"), 10, 31)
@@ -119,21 +120,16 @@ func readHAProxyStats(in io.Reader, backend, frontend string) (*haproxyBackend, 
 	case head[0] != "# pxname":
 		return nil, fmt.Errorf("not the statistics of HAProxy: %s", checks.OneLine([]byte(strings.Join(head, ",")), checks.QuoteLimit))
 	}
-	columns := map[string]int{"pxname": 0}
-	for i, name := range head[1:] {
-		if name != "" {
-			columns[strings.Clone(name)] = i + 1
-		}
-	}
+	columns := slices.Clone(head)
 	for _, need := range []string{"svname", "status", "act", "weight", "stot", "hrsp_2xx", "hrsp_5xx", "econ", "eresp"} {
-		if columns[need] == 0 {
+		if !slices.Contains(columns, need) {
 			return nil, fmt.Errorf("the statistics of HAProxy lack the column %s", need)
 		}
 	}
 	return readHAProxyRows(r, columns, backend, frontend)
 }
 
-func readHAProxyRows(r *csv.Reader, columns map[string]int, backend, frontend string) (*haproxyBackend, error) {
+func readHAProxyRows(r *csv.Reader, columns []string, backend, frontend string) (*haproxyBackend, error) {
 	b := &haproxyBackend{}
 	secondReply := false // the reply to the separate command for the frontend
 	for {
@@ -179,8 +175,8 @@ func readHAProxyRows(r *csv.Reader, columns map[string]int, backend, frontend st
 	return b, nil
 }
 
-func haproxyColumn(rec []string, columns map[string]int, name string) string {
-	if i, ok := columns[name]; ok && i < len(rec) {
+func haproxyColumn(rec []string, columns []string, name string) string {
+	if i := slices.Index(columns, name); i >= 0 && i < len(rec) {
 		return rec[i]
 	}
 	return ""
@@ -188,14 +184,14 @@ func haproxyColumn(rec []string, columns map[string]int, name string) string {
 
 // haproxyID returns the proxy's ID, or "" if it is not a number. The ID becomes part of a command, so it must not
 // contain any other text.
-func haproxyID(rec []string, columns map[string]int) string {
+func haproxyID(rec []string, columns []string) string {
 	if id := haproxyColumn(rec, columns, "iid"); digits(id) {
 		return id
 	}
 	return ""
 }
 
-func newHAProxyRow(rec []string, columns map[string]int) (row haproxyRow, err error) {
+func newHAProxyRow(rec []string, columns []string) (row haproxyRow, err error) {
 	get := func(col string) string { return haproxyColumn(rec, columns, col) }
 	row = haproxyRow{name: strings.Clone(get("svname")), status: strings.Clone(get("status"))}
 	// A server that tracks another has no check status, but starts as "UP 1/N" like it.

@@ -27,6 +27,7 @@ const (
 	minPauseRatio       = 10                     // minimum ratio of pause to query duration
 	redial              = time.Second            // maximum interval between connection attempts
 	maxAnswer           = 64 << 20               // bytes
+	minReadSize         = 4 << 10                // bytes
 )
 
 type process struct {
@@ -326,13 +327,13 @@ func (c *conn) idle(ctx context.Context, wake <-chan struct{}, d time.Duration) 
 }
 
 func (c *conn) more() error {
-	chunk := make([]byte, 64<<10)
+	c.buf = slices.Grow(c.buf, max(minReadSize, len(c.buf)))
 	for {
 		if err := c.SetReadDeadline(time.Now().Add(responseTimeout)); err != nil {
 			return err
 		}
-		n, err := c.Read(chunk)
-		c.buf = append(c.buf, chunk[:n]...)
+		n, err := c.Read(c.buf[len(c.buf):cap(c.buf)])
+		c.buf = c.buf[:len(c.buf)+n]
 		switch {
 		case n > 0:
 			return nil
