@@ -35,6 +35,7 @@ type loop struct {
 	timer   *time.Timer   // for Effects.NextWake
 	polls   *time.Timer
 	gc      gcPolicy
+	threads threadPolicy
 
 	clearingShifts sync.WaitGroup
 
@@ -65,7 +66,7 @@ func newLoop(d *Daemon, m *model.Model) *loop {
 	l := &loop{
 		d: d, journal: d.journal, ask: make(chan func()), stopped: make(chan struct{}), timer: time.NewTimer(time.Hour),
 		backends: m.Backends, foreignRoutes: newForeignRoutes(),
-		received: map[netip.Prefix][]observed.ReceivedRoute{}, gc: d.system.gcPolicy(now),
+		received: map[netip.Prefix][]observed.ReceivedRoute{}, gc: d.system.gcPolicy(now), threads: d.system.threadPolicy(),
 	}
 	l.routeRecorder = recording.NewRouteRecorder(d.journal.record, l.timeWithdrawal)
 	l.drills, _ = state.LoadJSON[[]drill.Record](d.state, drillsFile)
@@ -168,6 +169,7 @@ func (l *loop) nextTurn(ctx context.Context, changed changeSignals, stop, reload
 func (l *loop) poll() {
 	l.step()
 	l.pruneRemovedVIPs()
+	l.threads.observe(time.Now(), processCPUTime())
 	l.d.systemd.alive(l.d.runner.Progress())
 }
 

@@ -30,6 +30,7 @@ type system interface {
 	serveControl(source control.Source, c config.Control, task taskStarter) error
 	probeChangedChecks(ctx context.Context, from, next *model.Model) map[string]checks.Member
 	gcPolicy(now time.Time) gcPolicy
+	threadPolicy() threadPolicy
 	examine(m *model.Model) []control.Finding
 	describe(s *report.Snapshot, world Kernel)
 	firewallReloading() bool
@@ -136,6 +137,7 @@ func (simulatedSystem) openJournal(m *model.Model, stateDir string, closers *tea
 func (simulatedSystem) endpoints(*Daemon, *model.Model) []*endpoint                    { return nil }
 func (simulatedSystem) serveControl(control.Source, config.Control, taskStarter) error { return nil }
 func (simulatedSystem) gcPolicy(time.Time) gcPolicy                                    { return gcPolicy{} }
+func (simulatedSystem) threadPolicy() threadPolicy                                     { return threadPolicy{} }
 func (simulatedSystem) examine(*model.Model) []control.Finding                         { return nil }
 func (simulatedSystem) firewallReloading() bool                                        { return false }
 func (simulatedSystem) describe(*report.Snapshot, Kernel)                              {}

@@ -49,7 +49,7 @@ func listen(address netip.AddrPort) (*listener, error) {
 		return nil, err
 	}
 	l := &listener{tcp: tcp.(*net.TCPListener)} //nolint:errcheck // the network determines the type
-	for range min(runtime.GOMAXPROCS(0), maxUDPSockets) {
+	for range min(runtime.NumCPU(), maxUDPSockets) {
 		udp, err := listenConfig(udpOptions...).ListenPacket(context.Background(), "udp"+family, address.String())
 		if err != nil {
 			l.close()
