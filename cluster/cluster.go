@@ -19,6 +19,7 @@ import (
 	"rhid/cluster/internal/record"
 	"rhid/cluster/internal/replication"
 	"rhid/cluster/internal/transport"
+	"rhid/internal/sys/beat"
 	"rhid/internal/sys/state"
 )
 
@@ -88,6 +89,9 @@ func Start(s Settings, log *slog.Logger) (*Cluster, error) {
 	conf, err := c.memberlistConfig()
 	if err != nil {
 		return nil, fmt.Errorf("cluster: %w", err)
+	}
+	if s.Transport == nil { // memberlist's timers then share some of their wake-ups with the other periodic jobs.
+		<-beat.Phase(s.Phase).After(membership.TickEvery)
 	}
 	if c.list, err = memberlist.Create(conf); err != nil {
 		return nil, fmt.Errorf("cluster: start memberlist: %w", err)
