@@ -13,7 +13,7 @@ import (
 	"rhid/internal/test/lab"
 )
 
-// scheduledDrill runs the command of the drill's unit, with a shorter failure. It returns the output as one line.
+// scheduledDrill runs the command of the drill's unit, with a shorter failure. It returns the output.
 // An alarm that the previous drill has left for a moment skips the drill, so it waits until one has started.
 func scheduledDrill(t *testing.T, n *banklab.Network) (output string) {
 	t.Helper()
@@ -30,7 +30,22 @@ func scheduledDrill(t *testing.T, n *banklab.Network) (output string) {
 		t.Fatal(output)
 	}
 	t.Log(output)
-	return strings.Join(strings.Fields(output), " ")
+	return output
+}
+
+// countAsAccepted counts the drills of a report that have passed, with the command of the acceptance page.
+func countAsAccepted(t *testing.T, node *lab.Node, report string) string {
+	t.Helper()
+	page, err := os.ReadFile("../../../../docs/how-to/acceptance.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	command := regexp.MustCompile(`# (cat acceptance-report.txt \| grep -c .*)`).FindSubmatch(page)
+	if command == nil {
+		t.Fatal("the acceptance page counts no drills")
+	}
+	node.WriteFile("/etc/rhid/acceptance-report.txt", report)
+	return strings.TrimSpace(node.Must("sh", "-c", "cd /etc/rhid && "+string(command[1])))
 }
 
 // The routers have a hidden fault for the first standby of atm, pos and counter. That of esign works.
@@ -52,15 +67,21 @@ func TestScheduledDrillsFindBrokenStandbys(t *testing.T) {
 	for _, router := range []string{"tor-sh", "tor-sh2"} {
 		drop(router, "tcp dport 8003 rt ip nexthop 10.2.0.12")
 	}
+	var reports string
 	for _, want := range []string{
 		`RTO of 10s missed: standby lb-bj-2 failed to serve atm, and lb-sh-\d served.* exit status 1$`,
 		`RTO of 10s missed: standby lb-bj-1 failed to serve pos, and lb-sh-\d served.* exit status 1$`,
 		`RTO of 10s missed: standby lb-sh-2 failed to serve counter, .* exit status 1$`,
 		`RTO of 10s met: .*Service esign: RTO met.* takeover \S+ s by lb-sh-1 .* exit status 0$`,
 	} {
-		if output := scheduledDrill(t, n); !regexp.MustCompile(want).MatchString(output) {
+		output := scheduledDrill(t, n)
+		if !regexp.MustCompile(want).MatchString(strings.Join(strings.Fields(output), " ")) {
 			t.Errorf("the report does not match %s", want)
 		}
+		reports += output
+	}
+	if count := countAsAccepted(t, n.Node("lb-bj-1"), reports); count != "1" {
+		t.Errorf("the acceptance run counts %s of these drills, want only that of esign", count)
 	}
 	audit := n.Node("lb-sh-1").Must("sh", "-c", "rhid audit show --since 1h --kind drill -o json")
 	if !strings.Contains(audit, "standby lb-bj-2 failed to serve atm, and lb-sh-") {
