@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"rhid/internal/api/control"
-	"rhid/internal/test/lab"
 )
 
 // alarmDelay outlasts the time for which a new node's faults raise no alarm.
@@ -21,8 +20,7 @@ const alarmDelay = 15 * time.Second
 func TestReadme(t *testing.T) {
 	t.Parallel()
 	deb := one(t, filepath.Join(buildPackages(t, "package"), "*.deb"))
-	l := lab.Start(t, "testdata/start/start.clab.yml", lab.Options{})
-	r := &reader{t: t, lab: l, hosts: bootWithSSH(t, l, deb, "lb-bj-1", "lb-bj-2"), update: *update}
+	r := startTutorial(t, deb, "lb-bj-1", "lb-bj-2")
 
 	r.readPage("../README.md", 7)
 	r.wantRest()

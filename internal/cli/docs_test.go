@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -46,32 +47,85 @@ func blocks(file, page string) []block {
 
 // frame completes a part of a configuration: each key that the part lacks comes from here.
 var frame = map[string]string{
-	"bgp:":   "bgp: {asn: 65010}\n",
-	"sites:": "sites: [{name: beijing, routers: [{name: tor-1, address: 10.1.0.1, asn: 65000, bfd: {}}]}]\n",
-	"nodes:": "nodes: [{name: lb-bj-1, site: beijing, address: 10.1.0.11}]\n",
-	"services:": "services: [{name: counter, vips: [10.255.0.20/32], via: [bgp, kernel], " +
-		"check: {type: tcp}, servers: {addresses: [\"self:80\"]}}]\n",
+	"bgp:":      "bgp: {asn: 65010}\n",
+	"sites:":    "sites: [{name: beijing, routers: [{name: tor-1, address: 10.1.0.1, asn: 65000, bfd: {}}]}]\n",
+	"nodes:":    "nodes: [{name: lb-bj-1, site: beijing, address: 10.1.0.11}]\n",
+	"services:": "services: [{name: counter, vips: [10.255.0.20/32], via: [bgp, kernel], check: CHECK}]\n",
 }
 
-// validateConfig runs "rhid config check" on a configuration or a fragment.
-func validateConfig(t *testing.T, text string) error {
-	t.Helper()
-	if !strings.Contains("\n"+text, "\nservices:") {
-		for key, value := range frame {
-			if !strings.Contains("\n"+text, "\n"+key) {
-				text += value
-			}
+var (
+	firstNamedCheck = regexp.MustCompile(`(?m)^checks:\n  ([\w-]+):(.*)`)
+	orderedNodes    = regexp.MustCompile(`order: \[(.*?)\]`)
+)
+
+func hasTopLevelKey(text, key string) bool { return strings.Contains("\n"+text, "\n"+key) }
+
+// addFrame adds the keys that a part of a configuration lacks. The frame's service uses the part's first named check, if there is one.
+func addFrame(text string) string {
+	check := `{type: tcp, address: "10.9.1.1:80"}`
+	if named := firstNamedCheck.FindStringSubmatch(text); named != nil {
+		check = named[1]
+		if !strings.Contains(named[2], "address:") {
+			check += `, servers: {addresses: ["10.9.1.1:80"]}`
 		}
+	}
+	for key, value := range frame {
+		if !hasTopLevelKey(text, key) {
+			text += strings.Replace(value, "CHECK", check, 1)
+		}
+	}
+	return text
+}
+
+// addOrderedNodes adds a cluster of the nodes that the services' takeover orders name.
+func addOrderedNodes(text string) string {
+	var names []string
+	for _, order := range orderedNodes.FindAllStringSubmatch(text, -1) {
+		names = append(names, strings.Split(order[1], ", ")...)
+	}
+	if len(names) == 0 {
+		return text
+	}
+	slices.Sort(names)
+	var nodes strings.Builder
+	for i, name := range slices.Compact(names) {
+		fmt.Fprintf(&nodes, "  - {name: %s, site: beijing, address: 10.1.0.%d}\n", name, 11+i)
+	}
+	return text + "cluster: {key_file: /var/lib/rhid/gossip.keys}\nnodes:\n" + nodes.String()
+}
+
+// checkExample runs "rhid config check" on a configuration, or on a part without services, and returns its warnings.
+func checkExample(t *testing.T, text string) (warnings string, err error) {
+	t.Helper()
+	if !hasTopLevelKey(text, "services:") {
+		text = addFrame(text)
 	}
 	file := filepath.Join(t.TempDir(), "rhid.yaml")
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	var errs bytes.Buffer
-	if status := run([]string{"config", "check", "--no-files", file}, &errs, &errs); status != 0 {
-		return fmt.Errorf("exit status %d\n%s", status, errs.String())
+	var out, errs bytes.Buffer
+	if status := run([]string{"config", "check", "--no-files", file}, &out, &errs); status != 0 {
+		return "", fmt.Errorf("exit status %d\n%s%s", status, &out, &errs)
 	}
-	return nil
+	return errs.String(), nil
+}
+
+// validateConfig accepts a configuration that has only warnings.
+func validateConfig(t *testing.T, text string) error {
+	t.Helper()
+	_, err := checkExample(t, text)
+	return err
+}
+
+// validateExample accepts only a configuration that we can recommend, which is one without a warning.
+func validateExample(t *testing.T, text string) error {
+	t.Helper()
+	warnings, err := checkExample(t, text)
+	if warnings != "" {
+		return errors.New(warnings)
+	}
+	return err
 }
 
 var (
@@ -158,7 +212,7 @@ var others = regexp.MustCompile(
 	`^(\./\S+|\(umask|apt|cat|chmod|chown|cp|curl|echo|for|go|install|journalctl|ip|make|nft|openssl|printf|reboot|rm|scp|ssh|sudo|` +
 		`sysctl|systemctl|tar|touch|vtysh)\s`)
 
-// validateShell reports invalid rhid commands and unknown programs.
+// validateShell reports invalid rhid commands, unknown programs, and warnings about the file of a `rhid init`.
 func validateShell(t *testing.T, text string) error {
 	t.Helper()
 	var errs []error
@@ -171,13 +225,18 @@ func validateShell(t *testing.T, text string) error {
 			if err := validateCommand(t, c, true); err != nil {
 				errs = append(errs, fmt.Errorf("%s%w", line, err))
 			}
+			if len(c) > 1 && c[0] == "init" {
+				_, _, files := initFiles(t, strings.Join(c[1:], " "))
+				errs = append(errs, validateExample(t, files["rhid.yaml"]))
+			}
 		}
 	}
 	return errors.Join(errs...)
 }
 
-// Every configuration and command in the manual must be valid. Three labels exempt a block:
-// "text" and "mermaid" are not meant to be copied, and "… fragment" is part of another program's file.
+// Every configuration and command in the manual must be valid, and no configuration may draw a warning. Three labels exempt
+// a block: "text" and "mermaid" are not meant to be copied, and "… fragment" is part of a file. A fragment that has services with
+// their health checks is checked all the same. An example whose subject is a warning has the label "text".
 func TestManualExamplesAreValid(t *testing.T) {
 	pages, err := filepath.Glob("../../docs/*/*.md")
 	if err != nil {
@@ -201,11 +260,25 @@ func TestManualExamplesAreValid(t *testing.T) {
 	}
 }
 
+func TestManualExampleWithAWarningIsRefused(t *testing.T) {
+	const risky = `{type: tcp, address: "self:8001"}`
+	for _, b := range []block{
+		{"a named check", "yaml", "checks:\n  atm: " + risky + "\n"},
+		{"a service", "yaml fragment", "services:\n  - {name: atm, vips: [10.255.0.10/32], order: [a1, a2], check: " + risky + "}\n"},
+	} {
+		if err := b.check(t); err == nil || !strings.Contains(err.Error(), "warning: an overload") {
+			t.Errorf("%s: got %v, want the warning about overload", b.at, err)
+		}
+	}
+}
+
 func (b *block) check(t *testing.T) error {
 	t.Helper()
 	switch {
 	case b.kind == "yaml":
-		return validateConfig(t, b.text)
+		return validateExample(t, b.text)
+	case b.kind == "yaml fragment" && hasTopLevelKey(b.text, "services:") && strings.Contains(b.text, "check:"):
+		return validateExample(t, addFrame(addOrderedNodes(b.text)))
 	case b.kind == "json template":
 		return validateTemplate(b.text)
 	case b.kind == "sh" && strings.HasPrefix(b.text, "#!/bin/sh\n"): // the page's lab test runs it
