@@ -183,6 +183,7 @@ groups:
         expr: max_over_time(cluster:outage_seen:info[15s])
       # These alerts have paged for an outage that still lasts. Each of them goes on firing with the labels that it paged with,
       # because Alertmanager would take other labels for the end of one outage and the beginning of another.
+      # keep_firing_for would need Prometheus 2.42, and would neither keep the labels nor outlast a long silence.
       - record: cluster:paged:info
         expr: |
           group without (alertstate, severity) (ALERTS{alertstate="firing",severity="critical",alertname=~"Rhid.*"})

@@ -14,6 +14,7 @@ import (
 //
 // `ip vrf exec` does this with a BPF program, which takes privileges that a check must not have. Here seccomp
 // hands each socket(2) call to this process, which answers with a bound socket (seccomp_unotify(2), Linux 5.9).
+// The sockets therefore belong to this process's user, and a signal during the call makes it fail with EINTR.
 func (n Name) BindChildren() error {
 	if n == "" {
 		return nil
