@@ -29,8 +29,9 @@ topology:
         - sed -i -e s/bgpd=no/bgpd=yes/ -e s/bfdd=no/bfdd=yes/ /etc/frr/daemons
         - /usr/lib/frr/frrinit.sh start
     tor-bj:
-      binds: [tor-bj.conf:/etc/frr/frr.conf:ro]
+      binds: [tor-bj.conf:/etc/frr/initial.conf:ro]
       exec:
+        - cp /etc/frr/initial.conf /etc/frr/frr.conf
         - ip link add lan up type bridge
         - ip link set eth1 master lan
         - ip link set eth2 master lan
@@ -42,8 +43,9 @@ topology:
         - sed -i -e s/bgpd=no/bgpd=yes/ -e s/bfdd=no/bfdd=yes/ /etc/frr/daemons
         - /usr/lib/frr/frrinit.sh start
     tor-sh:
-      binds: [tor-sh.conf:/etc/frr/frr.conf:ro]
+      binds: [tor-sh.conf:/etc/frr/initial.conf:ro]
       exec:
+        - cp /etc/frr/initial.conf /etc/frr/frr.conf
         - ip link add lan up type bridge
         - ip link set eth1 master lan
         - ip addr add 10.2.0.1/24 dev lan
