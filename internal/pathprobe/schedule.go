@@ -165,11 +165,7 @@ func (p *Prober) dueProbes(now time.Time, keys [][]byte) (batch []datagram, next
 		due = s.vips.take(due, steadyBudget)
 		due = s.peers.take(due, peerBudget)
 		due = s.reverse.take(due, steadyBudget)
-		for _, t := range s.waysOut {
-			if len(t.paths) > 0 && !t.queued && p.isWayOutDue(t, now) {
-				due = append(due, t)
-			}
-		}
+		due = p.takeWaysOut(due, now)
 		s.nextSteady = now.Add(p.restInterval())
 		if p.opts.Align != nil {
 			s.nextSteady = p.opts.Align(now, p.restInterval())

@@ -7,8 +7,9 @@ import (
 
 // This file saves probes at rest, without noticing an outage later.
 //
-// A VIP or an uplink is lost only when it is lost through every router, so a probe through any one of them notices that. The routers therefore
-// take turns while they agree. Whatever cuts the clients off also loses the service probes, so the path probes then need not be frequent.
+// A VIP or an uplink is lost only when it is lost through every router, so a probe through any one of them notices that.
+// The routers therefore take turns while they agree. Whatever cuts the clients off also loses the service probes,
+// so the path probes then need not be frequent.
 
 // pathProbeInterval is the time between two path probes of a VIP with ports, while its routers take turns.
 const pathProbeInterval = time.Second

@@ -66,6 +66,16 @@ func (p *Prober) updateWaysOut(group *egressGroup, gateways []Gateway) {
 	}
 }
 
+// takeWaysOut appends the tests that a steady tick probes.
+func (p *Prober) takeWaysOut(due []*target, now time.Time) []*target {
+	for _, t := range p.schedule.waysOut {
+		if len(t.paths) > 0 && !t.queued && p.isWayOutDue(t, now) {
+			due = append(due, t)
+		}
+	}
+	return due
+}
+
 // isWayOutDue reports whether a steady tick probes a test. That of a VIP counts only while that of another site is not answered,
 // so until then it needs only to be known to pass.
 func (p *Prober) isWayOutDue(t *target, now time.Time) bool {
