@@ -206,7 +206,7 @@ func watchRenewals(ctx context.Context) (<-chan uint32, error) {
 	return stamps, nil
 }
 
-// guard sleeps from each renewal that it is told of until the next renewal is overdue, and polls from then on.
+// guard is the watchdog's loop. After a notified renewal it sleeps until the next one is overdue, and polls from then on.
 func guard(ctx context.Context, k stack, s Settings, parent <-chan struct{}, renewals <-chan uint32, log *slog.Logger) error {
 	w := newWorld(k, s, vrf.Device{}, log)
 	overdueAfter := w.conf.Load().renewInterval() + leasePollInterval

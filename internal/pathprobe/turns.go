@@ -35,7 +35,8 @@ func (t *target) choosePaths(atRest bool, now time.Time) {
 	if turns.taken && t.awaitsAnswer() {
 		t.shareLosses()
 	}
-	if turns.taken = atRest && t.routersAgree(); !turns.taken {
+	turns.taken = atRest && t.routersAgree()
+	if !turns.taken {
 		return
 	}
 	turns.serviceTurn++
