@@ -9,7 +9,6 @@ import (
 	"slices"
 	"time"
 
-	"rhid/internal/test/banklab"
 	"rhid/internal/test/lab"
 )
 
@@ -25,7 +24,6 @@ type watchedService struct {
 
 	probers   map[string]*lab.Prober // by branch; they open new connections all the time
 	terminals []*terminalGroup       // those of the current step
-	route     *banklab.RouteWatch    // only with OSPF
 }
 
 // terminalGroup is the connections that one branch has opened at one time.
@@ -36,15 +34,7 @@ type terminalGroup struct {
 	mayLose bool // Their proxy has stopped, or is out of reach.
 }
 
-func (s bankService) vip() string { return fmt.Sprintf("10.255.0.%d0", s.number) }
-
-func (s bankService) address() string { return fmt.Sprintf("%s:800%d", s.vip(), s.number) }
-
-// wasRejectedByBranch reports that an outage was the wait of the manual for a route that a branch's router has rejected.
-// No node can see that, so it is in no report.
-func (s *watchedService) wasRejectedByBranch(outage period) bool {
-	return s.route != nil && outage.length() <= banklab.RejectedLSAWait && s.route.HasBranchRejectedRoute(outage.from, outage.to)
-}
+func (s bankService) address() string { return fmt.Sprintf("10.255.0.%d0:800%[1]d", s.number) }
 
 // startClients begins to judge these services, and the predictions for the commands that move them.
 func (d *deployment) startClients(all ...bankService) {
@@ -52,9 +42,6 @@ func (d *deployment) startClients(all ...bankService) {
 		watched := &watchedService{bankService: s, probers: map[string]*lab.Prober{}}
 		for _, branch := range d.branches {
 			watched.probers[branch] = d.lab.Node(branch).Probe(s.address(), connectionPace)
-		}
-		if d.network != nil && d.network.Protocol == banklab.OSPF {
-			watched.route = d.network.WatchRoute(s.vip() + "/32")
 		}
 		d.services = append(d.services, watched)
 	}

@@ -82,11 +82,6 @@ func (d *deployment) judge() {
 		met := s.experienceIn(window)
 		d.logf("%s: %d new connections were served by %v, and %d failed; outages: %v",
 			s.name, met.served, met.nodes, len(met.failures), met.outages)
-		for _, outage := range met.outages {
-			if s.wasRejectedByBranch(outage) {
-				d.logf("%s: a branch's router has rejected the route for %v", s.name, outage)
-			}
-		}
 		d.judgeNewConnections(s, met)
 		d.judgeTerminals(s, met)
 		d.judgeMoves(s, met)
@@ -110,13 +105,13 @@ func (d *deployment) judgeNewConnections(s *watchedService, met experience) {
 	var outage period
 	if hadFault {
 		outage = longestOf(met.outages)
-		if outage.length() <= 0 || (outage.length() > limit && !s.wasRejectedByBranch(outage)) {
+		if outage.length() <= 0 || outage.length() > limit {
 			d.t.Errorf("%s: the fault cost %v, want an outage of up to %v", s.name, outage, limit)
 		}
 	}
 	isExcused := func(a lab.Attempt) bool {
 		return outage.contains(a.Start) || slices.ContainsFunc(met.outages, func(p period) bool {
-			return p.contains(a.Start) && (p.length() <= d.expected.networkWait || s.wasRejectedByBranch(p))
+			return p.contains(a.Start) && p.length() <= d.expected.networkWait
 		})
 	}
 	lost := slices.DeleteFunc(slices.Clone(met.failures), isExcused)
@@ -173,29 +168,21 @@ func reportedOutages(report []journal.Availability, service string, window perio
 	return outages
 }
 
-// isNear reports that two periods overlap, within the tolerance of the report.
-func (p period) isNear(other period) bool {
-	return other.from.Sub(p.to) < reportTolerance && p.from.Sub(other.to) < reportTolerance
-}
-
 // judgeReport compares each outage with those of the other list at the same time. One that the other list lacks has length zero there.
 func (d *deployment) judgeReport(s *watchedService, met experience, node string, reported []period) {
 	if len(reported) > 0 {
 		d.logf("%s: %s reports the outages %v", s.name, node, reported)
 	}
 	reported = slices.DeleteFunc(reported, func(outage period) bool { return d.expected.lanAlone.contains(outage.from) })
-	isHiddenFromNodes := func(outage period) bool {
-		return slices.ContainsFunc(met.outages, func(p period) bool { return p.isNear(outage) && s.wasRejectedByBranch(p) })
-	}
 	disagrees := func(these, others []period) bool {
 		return slices.ContainsFunc(these, func(outage period) bool {
 			var counterpart time.Duration
 			for _, other := range others {
-				if other.isNear(outage) {
+				if other.from.Sub(outage.to) < reportTolerance && outage.from.Sub(other.to) < reportTolerance {
 					counterpart += other.length()
 				}
 			}
-			return (outage.length()-counterpart).Abs() > reportTolerance && !isHiddenFromNodes(outage)
+			return (outage.length() - counterpart).Abs() > reportTolerance
 		})
 	}
 	if disagrees(met.outages, reported) || disagrees(reported, met.outages) {
