@@ -2,6 +2,7 @@ package journal
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"rhid/services"
@@ -49,11 +50,18 @@ func (h *routeHistory) suspectNode(r *Record) {
 	}
 }
 
-// resolveSuspicion settles the failures that suspectNode began for a node. They are disproved unless the node has
-// restarted, because it then kept running and only gossip had lost it.
+// isDisproved reports that the failure of a node that was declared dead was only one of gossip. That the node kept running
+// is no proof if it lost its routers at the same time, and was replaced for that, as when its whole site is lost.
+func (h *routeHistory) isDisproved(f *nodeFailure) bool {
+	isSoonAfter := func(t time.Time) bool { return t.After(f.lastGood) && t.Sub(f.lastGood) <= causeDelay }
+	wasCutOff := isSoonAfter(f.replaced) && slices.ContainsFunc(h.routerLosses[f.node], isSoonAfter)
+	return h.keptRunning[f] && !wasCutOff
+}
+
+// resolveSuspicion settles the failures that suspectNode began for a node, which has either restarted or kept running.
 func (h *routeHistory) resolveSuspicion(node string, restarted bool) {
 	for _, o := range h.suspected[node] {
-		h.disproved[o] = !restarted
+		h.keptRunning[o] = !restarted
 	}
 	delete(h.suspected, node)
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"rhid/internal/api/control"
+	"rhid/services"
 )
 
 // Node a is active. Whatever fails was last good at second 5, and is detected at second 10.
@@ -20,6 +21,11 @@ func TestFailureOfANodeRunsFromItsLastGoodSign(t *testing.T) {
 	dead := Record{Event: control.Event{Time: second(10), Node: "b", Kind: "node", Subject: "a", What: "dead", LastGood: second(5)}}
 	takeover := func(at int) Record { return posRecord(at, "b", "route", "announced") }
 	withdrawn := posRecord(12, "a", "route", "withdrawn")
+	noRouter := func(at int) Record {
+		r := posRecord(at, "a", "service", "withdraw")
+		r.Code = string(services.CodeNoRouter)
+		return r
+	}
 	until := func(end time.Time) []Period {
 		return []Period{{Node: "a", From: second(5), To: end}}
 	}
@@ -36,6 +42,10 @@ func TestFailureOfANodeRunsFromItsLastGoodSign(t *testing.T) {
 		"crash":           {[]Record{dead, takeover(11), posRecord(30, "a", "daemon", control.Started)}, until(second(11))},
 		"early takeover":  {[]Record{takeover(7), dead}, until(second(7))},
 		"gossip lost":     {[]Record{dead, posRecord(11, "a", "node", "alive")}, nil},
+		"site lost":       {[]Record{dead, noRouter(10), takeover(10)}, until(second(10))},
+		"routers first":   {[]Record{noRouter(9), dead, takeover(10), posRecord(30, "a", "node", "alive")}, until(second(10))},
+		"routers later":   {[]Record{dead, takeover(10), noRouter(30)}, nil},
+		"not replaced":    {[]Record{dead, noRouter(10)}, nil},
 		"drain":           {[]Record{takeover(7), posRecord(10, "a", "service", "withdraw"), withdrawn}, nil},
 		"only b has died": {[]Record{failed("b", "withdraw")}, nil},
 	} {
@@ -45,7 +55,7 @@ func TestFailureOfANodeRunsFromItsLastGoodSign(t *testing.T) {
 		}
 		var got []Period
 		for _, failure := range routes.failures {
-			if !routes.disproved[failure] {
+			if !routes.isDisproved(failure) {
 				got = append(got, Period{Node: failure.node, From: failure.lastGood, To: failure.replaced})
 			}
 		}

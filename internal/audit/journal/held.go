@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"rhid/internal/api/control"
+	"rhid/services"
 )
 
 // Holders returns the active node of each service over time. A period runs from the read-back of the node's route
@@ -29,7 +30,7 @@ func newRouteHistory(since time.Time) *routeHistory {
 		since: since, open: map[string]map[string]*control.Held{}, routes: map[serviceAtNode]map[string]bool{},
 		ranks: map[serviceAtNode]int{}, leaves: map[serviceAtNode]time.Time{}, silent: map[string]time.Time{},
 		failed: map[serviceAtNode]bool{}, ongoing: map[string][]*nodeFailure{}, suspected: map[string][]*nodeFailure{},
-		disproved: map[*nodeFailure]bool{}, began: map[serviceAtNode]time.Time{},
+		keptRunning: map[*nodeFailure]bool{}, routerLosses: map[string][]time.Time{}, began: map[serviceAtNode]time.Time{},
 	}
 }
 
@@ -74,7 +75,9 @@ type routeHistory struct {
 	failed    map[serviceAtNode]bool    // the health checks are down
 	ongoing   map[string][]*nodeFailure // by service
 	suspected map[string][]*nodeFailure // by the silent node that caused them
-	disproved map[*nodeFailure]bool
+
+	keptRunning  map[*nodeFailure]bool  // the node was declared dead, but has not restarted
+	routerLosses map[string][]time.Time // by node: when it gave up a route because it had no router
 }
 
 func isVerdict(what string) bool { return what == "announce" || what == "hold" || what == "withdraw" }
@@ -119,6 +122,9 @@ func (h *routeHistory) take(r *Record) {
 		h.trackSilence(r)
 	case r.Kind == "service" && r.What == "withdraw":
 		h.leaves[at] = r.Time
+		if r.Code == string(services.CodeNoRouter) {
+			h.routerLosses[r.Node] = append(h.routerLosses[r.Node], r.Time)
+		}
 	case r.Kind == "service" && (r.What == "announce" || r.What == "hold"):
 		delete(h.leaves, at)
 		h.ranks[at] = r.Rank

@@ -177,7 +177,7 @@ func (l *ledger) close(end, knownUntil time.Time) coverage {
 		}
 	})
 	for _, failure := range l.failures {
-		if l.disproved[failure] {
+		if l.isDisproved(failure) {
 			continue
 		}
 		s := l.service(failure.service)
