@@ -27,6 +27,7 @@ func (e *Engine) trackAlarms(s *service) {
 		Paths:       s.evidence.OwnPaths,
 		Unexplained: !s.view.Remote && s.evidence.HasUnexplainedLoss(),
 		OwnFault:    s.contact.absence.ongoing || s.servesClients(),
+		Returning:   s.returnsUnheard(),
 	})
 	s.alarms.TrackShortage(&s.view, &current, e.ready && !s.mayBeServedUnheard(e.network))
 	s.alarms.TrackRedundancy(&s.view, &s.plan, s.health.UnderMaintenance)
@@ -54,6 +55,14 @@ func (s *service) mayBeServedUnheard(network *observed.Network) bool {
 		return false
 	}
 	return isSilent || s.view.Within(s.silence.endedAt, timing.Rejoin) || s.evidence.LeadsToAnotherHost()
+}
+
+// returnsUnheard reports that this node has just come back from an absence, and does not hear every candidate yet. One of those
+// may be serving the clients. This node's own probes pass only once it has listened, announced, and its route has spread.
+func (s *service) returnsUnheard() bool {
+	absence := &s.contact.absence
+	isBack := absence.catchingUp() && !absence.ongoing
+	return isBack && s.view.HasUnheardNode() && s.view.Within(absence.endedAt, timing.Rejoin+s.view.Node.Config().Cluster.LossTime)
 }
 
 // silence is the latest time in which this node's own link or router did not answer.

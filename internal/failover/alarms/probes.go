@@ -17,13 +17,14 @@ type Probes struct {
 	Paths       iter.Seq[cluster.Path]
 	Unexplained bool // some probes are lost, and nothing contradicts them so far
 	OwnFault    bool // this node's link has failed, or its own clients are served
+	Returning   bool // this node is just back from an absence, so a loss may be what remains of that
 }
 
 // probeLoss is a time in which this node's probes of a service are lost. Its zero value is none.
 type probeLoss struct {
 	since     time.Time // when the loss began; zero until Probes.Unexplained has been true
 	detail    string
-	explained bool   // Probes.OwnFault has been true at some time during the loss
+	explained bool   // Probes.OwnFault or Probes.Returning has been true at some time during the loss
 	logged    string // the last event that was journaled for the loss
 }
 
@@ -36,7 +37,10 @@ func (s *Service) RecordProbes(v *view.Service, in Probes) {
 	if probes.lost && loss.logged == "" && (probes.worst.Confirmed || in.Unexplained) {
 		loss.detail = describeLoss(&probes.worst)
 	}
-	loss.explained = loss.explained || in.OwnFault
+	loss.explained = loss.explained || in.OwnFault || in.Returning
+	if in.Returning && probes.lost && loss.logged == "" {
+		return
+	}
 	if in.Unexplained && loss.since.IsZero() {
 		loss.since = v.Now.Add(-min(lossTime, timing.LossNoticed))
 	}

@@ -21,6 +21,7 @@ func TestRecordProbes(t *testing.T) {
 	suspect := probes(cluster.Path{Suspect: true}, Probes{Unexplained: true})
 	confirmed := probes(cluster.Path{Suspect: true, Confirmed: true}, Probes{Unexplained: true})
 	filtered := probes(cluster.Path{Suspect: true, Confirmed: true, Filtered: true}, Probes{})
+	returning := probes(cluster.Path{Suspect: true, Confirmed: true}, Probes{Unexplained: true, Returning: true})
 	sole := cluster.Path{Suspect: true, Confirmed: true, SoleObserver: true}
 	for name, c := range map[string]struct {
 		steps []Probes
@@ -32,6 +33,9 @@ func TestRecordProbes(t *testing.T) {
 		"short, by filter":  {[]Probes{suspect, filtered, answered}, nil},
 		"confirmed":         {[]Probes{suspect, confirmed, confirmed, answered}, []string{"11 probes lost since 9", "13 probes answered"}},
 		"filtered":          {[]Probes{confirmed, filtered, filtered, answered}, []string{"10 probes lost since 8", "11 probes filtered"}},
+		"at a return":       {[]Probes{suspect, returning, answered}, nil},
+		"beyond a return":   {[]Probes{returning, confirmed, answered}, []string{"11 probes lost since 9", "12 probes answered"}},
+		"before a return":   {[]Probes{confirmed, returning, answered}, []string{"10 probes lost since 8", "12 probes answered"}},
 		"sole observer": {
 			[]Probes{probes(sole, Probes{}), probes(sole, Probes{}), answered},
 			[]string{"10 probes lost since 8", "10 probes unverified", "12 probes answered"},
