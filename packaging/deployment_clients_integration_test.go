@@ -114,6 +114,10 @@ func (p period) length() time.Duration { return p.to.Sub(p.from) }
 
 func (p period) contains(t time.Time) bool { return !t.Before(p.from) && !t.After(p.to) }
 
+func (p period) includes(other period) bool { return p.contains(other.from) && p.contains(other.to) }
+
+func (p period) widened(by time.Duration) period { return period{p.from.Add(-by), p.to.Add(by)} }
+
 func (p period) String() string {
 	return fmt.Sprintf("%v from %s", p.length().Round(10*time.Millisecond), p.from.Format("15:04:05.00"))
 }
@@ -122,24 +126,20 @@ func (p period) String() string {
 type experience struct {
 	served   int
 	failures []lab.Attempt
-	nodes    []string // those that have answered, sorted
-	outages  []period // From a connection that failed or had to be repeated, until one that began no earlier was answered.
+	nodes    []string            // those that have answered, sorted
+	waits    map[string][]period // by branch
+	outages  []period            // the waits of all branches, joined as the availability report does it
 }
 
-func (s *watchedService) experienceIn(window period) (e experience) {
+func (s *watchedService) experienceIn(window period) experience {
+	e := experience{waits: map[string][]period{}}
 	nodes := map[string]bool{}
-	var waits []period
-	for _, p := range s.probers {
-		nextAnswer := time.Now()
-		for _, a := range slices.Backward(p.Attempts()) {
-			if answered := a.Start.Add(a.Took); a.Error == "" && answered.Before(nextAnswer) {
-				nextAnswer = answered
-			}
+	for branch, p := range s.probers {
+		e.waits[branch] = joinPeriods(waitsOf(p, window), 0)
+		e.outages = append(e.outages, e.waits[branch]...)
+		for _, a := range p.Attempts() {
 			if !window.contains(a.Start) {
 				continue
-			}
-			if a.Error != "" || a.Resent > 0 {
-				waits = append(waits, period{a.Start, nextAnswer})
 			}
 			if a.Error != "" {
 				e.failures = append(e.failures, a)
@@ -150,17 +150,31 @@ func (s *watchedService) experienceIn(window period) (e experience) {
 		}
 	}
 	e.nodes = slices.Sorted(maps.Keys(nodes))
-	e.outages = joinPeriods(waits)
+	e.outages = joinPeriods(e.outages, outageGap)
 	return e
 }
 
-// joinPeriods merges the periods that are at most outageGap apart.
-func joinPeriods(all []period) (joined []period) {
+// waitsOf returns a period for each connection that failed or had to be repeated, until one that began no earlier was answered.
+func waitsOf(p *lab.Prober, window period) (waits []period) {
+	nextAnswer := time.Now()
+	for _, a := range slices.Backward(p.Attempts()) {
+		if answered := a.Start.Add(a.Took); a.Error == "" && answered.Before(nextAnswer) {
+			nextAnswer = answered
+		}
+		if window.contains(a.Start) && (a.Error != "" || a.Resent > 0) {
+			waits = append(waits, period{a.Start, nextAnswer})
+		}
+	}
+	return waits
+}
+
+// joinPeriods merges the periods that are at most gap apart.
+func joinPeriods(all []period, gap time.Duration) (joined []period) {
 	slices.SortFunc(all, func(a, b period) int { return a.from.Compare(b.from) })
 	for _, p := range all {
 		last := len(joined) - 1
 		switch {
-		case last < 0 || p.from.Sub(joined[last].to) > outageGap:
+		case last < 0 || p.from.Sub(joined[last].to) > gap:
 			joined = append(joined, p)
 		case p.to.After(joined[last].to):
 			joined[last].to = p.to

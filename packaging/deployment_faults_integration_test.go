@@ -257,10 +257,8 @@ func (d *deployment) loseSite() {
 	for _, router := range routers {
 		router.Must("nft", "delete table inet lost")
 	}
-	d.expected.lanAlone.from = time.Now()
 	for _, router := range routers {
 		d.network.AwaitWAN(router.Name)
 	}
-	d.expected.lanAlone.to = time.Now()
 	d.failBack()
 }

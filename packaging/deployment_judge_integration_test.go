@@ -38,8 +38,8 @@ type expectations struct {
 
 	// networkWait is how long the network itself may make the clients of any service wait, each time.
 	networkWait time.Duration
-	// lanAlone is a time in which a site has its LAN, but no WAN. Its nodes then truly report outages that no branch has.
-	lanAlone period
+	// networkGaps replaces networkWait where the step has measured the network's waits. Its keys are the nodes.
+	networkGaps map[string]networkGaps
 	// mayVisit says where rhid may take a service without a prediction. The terminals of a service that goes there may be lost.
 	mayVisit func(s bankService, node string, met experience) bool
 }
@@ -101,6 +101,10 @@ func (d *deployment) judge() {
 }
 
 func (d *deployment) judgeNewConnections(s *watchedService, met experience) {
+	if gaps, isMeasured := d.expected.networkGaps[s.main]; isMeasured {
+		d.judgeWaitsBeside(gaps, s, met)
+		return
+	}
 	limit, hadFault := d.expected.outageLimits[s.name]
 	var outage period
 	if hadFault {
@@ -117,6 +121,17 @@ func (d *deployment) judgeNewConnections(s *watchedService, met experience) {
 	lost := slices.DeleteFunc(slices.Clone(met.failures), isExcused)
 	if len(lost) > 0 {
 		d.t.Errorf("%s: %d new connections failed without a fault, such as %+v", s.name, len(lost), lost[0])
+	}
+}
+
+// judgeWaitsBeside demands that each branch has waited only while the network had lost its way to the service's main node.
+func (d *deployment) judgeWaitsBeside(gaps networkGaps, s *watchedService, met experience) {
+	for branch, waits := range met.waits {
+		for _, wait := range waits {
+			if !gaps.covers(branch, wait) {
+				d.t.Errorf("%s: %s has waited for %v, but the network's gaps there were %v", s.name, branch, wait, gaps[branch])
+			}
+		}
 	}
 }
 
@@ -173,7 +188,10 @@ func (d *deployment) judgeReport(s *watchedService, met experience, node string,
 	if len(reported) > 0 {
 		d.logf("%s: %s reports the outages %v", s.name, node, reported)
 	}
-	reported = slices.DeleteFunc(reported, func(outage period) bool { return d.expected.lanAlone.contains(outage.from) })
+	// While each router lacks another route, the nodes cannot see what a branch meets.
+	disturbed := d.expected.networkGaps[s.main].span().widened(reportTolerance)
+	reported = slices.DeleteFunc(reported, disturbed.includes)
+	met.outages = slices.DeleteFunc(slices.Clone(met.outages), disturbed.includes)
 	disagrees := func(these, others []period) bool {
 		return slices.ContainsFunc(these, func(outage period) bool {
 			var counterpart time.Duration

@@ -4,7 +4,6 @@ package packaging
 
 import (
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
@@ -19,16 +18,13 @@ const (
 	gateway = "tor-bj"
 	// vrrpWait is three advertisements and the backup's skew, and the client's next SYN.
 	vrrpWait = 3700*time.Millisecond + time.Second
-	// stalledRouterWait is the manual's wait of about 5 s, after which the other site serves.
-	stalledRouterWait = 5500 * time.Millisecond
 	// mutedSiteWait is the longest wait when a site's gateway has no routes.
 	mutedSiteWait = 10 * time.Second
 )
 
 // isRescueByOtherSite reports that a node is outside the LAN of the service's main node, and that the clients were failing.
 func isRescueByOtherSite(s bankService, node string, met experience) bool {
-	isInOtherSite := strings.Contains(node, "-bj-") != strings.Contains(s.main, "-bj-")
-	return isInOtherSite && len(met.outages) > 0
+	return !isSameSite(node, s.main) && len(met.outages) > 0
 }
 
 // restartRouters stops and starts each router. In Beijing, each stop is that of OSPF's designated router,
@@ -51,18 +47,22 @@ func (d *deployment) restartRouters() {
 func (d *deployment) restartRouter(router string, lanDelay time.Duration) {
 	const configuration = "vtysh -c 'show running-config' | sort"
 	before := d.must(router, configuration)
-	isOSPF := d.network.Protocol == banklab.OSPF
-	if isOSPF { // At its default timers, the WAN can lose a VIP's route for up to 10 s, however short the gap on the LAN is.
-		d.expected.networkWait = stalledRouterWait
-		d.expected.mayVisit = isRescueByOtherSite
-		d.expected.nodesSeeOtherwise = true // Each router that drops an LSA lacks another route, for another time.
+	restart := func() {
+		d.network.StopRouter(router, lanDelay)
+		d.logf("%s has stopped", router)
+		time.Sleep(mutedSiteWait) // Whatever rhid makes of the stop, it does so by then.
+		d.network.StartRouter(router)
 	}
-	d.network.StopRouter(router, lanDelay)
-	d.logf("%s has stopped", router)
-	time.Sleep(mutedSiteWait) // Whatever rhid makes of the stop, it does so by then.
-	d.network.StartRouter(router)
-	if isOSPF {
-		d.network.AwaitSettledOSPF(router)
+	if d.network.Protocol == banklab.OSPF { // At its default timers, the WAN can lose the way to a host for several seconds.
+		d.expected.networkGaps = d.measureNetworkGaps(func() {
+			restart()
+			d.network.AwaitSettledOSPF(router)
+		})
+		d.expected.mayVisit = func(s bankService, node string, _ experience) bool {
+			return !isSameSite(node, s.main) && len(d.expected.networkGaps[s.main]) > 0
+		}
+	} else {
+		restart()
 	}
 	d.awaitServicesAtHome()
 	if diff := cmp.Diff(before, d.must(router, configuration)); diff != "" {

@@ -34,7 +34,8 @@ type Network struct {
 
 	Protocol Protocol
 
-	tb testing.TB
+	tb          testing.TB
+	fixedRoutes int // the number of addresses that AnnounceFixedRoute has taken
 }
 
 // Start builds the network as it was before rhid came, and waits until its WAN is up.
