@@ -114,12 +114,12 @@ func (s *service) highestTerm() uint64 {
 // yieldIfSuperseded decides whether a node that still announces gives way to one that took over in its absence.
 //
 // It gives way if a live peer with a higher term gossips that it has displaced this node's route, or has become active
-// since this node's pausedInTerm. This node then starts a hold-down, and takes a new term, which makes it the later
-// of the two announcers.
+// since this node's pausedInTerm. This node then starts a hold-down. Once it has a router, it takes a new term, which
+// makes it the later of the two announcers.
 //
 // Without this rule, a host that returns from a silence would draw the clients back before the fail-back delay.
 //
-// Script: silent-host.
+// Scripts: silent-host, announcers-without-routers-come-to-rest.
 func (s *service) yieldIfSuperseded() {
 	if !s.act.Announcing() {
 		return
@@ -129,8 +129,10 @@ func (s *service) yieldIfSuperseded() {
 	for peer := range s.view.Node.LivePeers {
 		state := peer.Service(s.view.Name)
 		if s.view.SameScope(peer) && state.Supersedes(s.view.Node.Self(), &own, s.worstRank()) {
-			s.term.Advance(term.GaveWay, s.highestTerm())
-			if !s.export.Disconnected() { // The successor may be about to lose the same routers; see undoesTakeover.
+			// The successor may be about to lose the same routers; see undoesTakeover. Two nodes without routers
+			// would also take new terms in turn, for ever.
+			if !s.export.Disconnected() {
+				s.term.Advance(term.GaveWay, s.highestTerm())
 				s.contact.absence.wasActive = false
 			}
 			s.fitness.StartHoldDown(fitness.Superseded)
