@@ -217,6 +217,7 @@ func TestSuccessors(t *testing.T) {
 	)
 	check(t, func(w *world) time.Duration { return max(outranked(w).Successors.LSADueAt.Sub(w.node.Now), 0) },
 		when("LSA: flushed before", timing.LSAInterval-time.Second, takesOver("b1")),
+		when("LSA: just heard again", timing.DroppedLSA, elected("b1"), func(w *world) { w.node.Peer("b1").Since = w.node.Now }),
 		when("LSA: only withdrawn", time.Duration(0), announces("b2"), second, elected("b1")),
 		when("LSA: flushed in another site", time.Duration(0), takesOver("a2")),
 		when("LSA: not flushed", time.Duration(0), steady("b2"), elected("b1"), second, says("b2", noRoute)),

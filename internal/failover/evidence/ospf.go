@@ -55,12 +55,14 @@ func (s *Service) aboutToBeConfirmed(vip netip.Prefix) bool {
 // lsaDueAt decides when a successor's LSA must be out.
 //
 // If a node of its site withdrew before it announced, their router has flushed the VIP's LSA, and delays the
-// next one. That is due LSAInterval (7 s) after the withdrawal.
+// next one. That is due LSAInterval (7 s) after the withdrawal. If the successor was out of contact, the routers between
+// the two have just converged, and may have dropped LSAs. Those are due DroppedLSA (10 s) after it is heard.
 //
 // Without this rule, a guarded withdrawal would come too early, fail, and block a sound handover.
 //
-// Script: wait-for-delayed-lsa.
-func (s *Service) lsaDueAt(successor *cluster.NodeView) (due time.Time) {
+// Scripts: wait-for-delayed-lsa, wait-for-routers-to-settle.
+func (s *Service) lsaDueAt(successor *cluster.NodeView) time.Time {
+	due := successor.Since.Add(timing.DroppedLSA)
 	announcedAt := s.facts.Peer(successor.Name).AnnouncingSince
 	for peer := range s.view.Node.Peers {
 		flushedAt := s.facts.Peer(peer.Name).WithdrawnAt

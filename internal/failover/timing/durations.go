@@ -12,6 +12,8 @@ const (
 	IGPPropagation = 2200 * time.Millisecond
 	// LSAInterval is OSPF's MinLSInterval of 5 s (RFC 2328, appendix B) plus a route calculation at each end.
 	LSAInterval = 7 * time.Second
+	// DroppedLSA is how long an OSPF router may lack an LSA that it has dropped: two retransmission intervals of 5 s.
+	DroppedLSA = 10 * time.Second
 	// SPFSettle is how long a kernel route must be absent to count as lost. FRR and BIRD may remove
 	// and reinstall a route between two SPF runs, which the recommended timers keep 50 ms apart.
 	SPFSettle = 150 * time.Millisecond
