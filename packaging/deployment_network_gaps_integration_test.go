@@ -47,14 +47,14 @@ func isSameSite(node, other string) bool {
 // It returns the gaps by the node.
 func (d *deployment) measureNetworkGaps(action func()) map[string]networkGaps {
 	probers := map[string]map[string]*lab.Prober{}
+	removals := map[string]func(){}
 	for _, host := range banklab.Nodes() {
 		address, remove := d.network.AnnounceFixedRoute(host)
-		defer remove()
+		removals[host] = remove
 		otherSite := slices.DeleteFunc(banklab.Nodes(), func(node string) bool { return isSameSite(node, host) })
 		probers[host] = map[string]*lab.Prober{}
 		for _, machine := range slices.Concat(d.branches, otherSite) {
 			prober := d.lab.Node(machine).Probe(address, connectionPace)
-			defer prober.Stop()
 			d.lab.WaitFor(machine+" to reach the fixed route of "+host, faultWait, func() bool { return prober.Result().OK > 0 })
 			probers[host][machine] = prober
 		}
@@ -66,11 +66,13 @@ func (d *deployment) measureNetworkGaps(action func()) map[string]networkGaps {
 	for host, byMachine := range probers {
 		gaps[host] = networkGaps{}
 		for machine, prober := range byMachine {
+			prober.Stop()
 			if waits := joinPeriods(waitsOf(prober, window), 0); len(waits) > 0 {
 				gaps[host][machine] = waits
 				d.logf("the network has lost the way from %s to %s: %v", machine, host, waits)
 			}
 		}
+		removals[host]()
 	}
 	return gaps
 }
