@@ -71,7 +71,8 @@ func TestProductionPage(t *testing.T) {
 		d.startClients(atm, pos, bankService{counter.name, counter.number, "lb-bj-3"})
 		d.step("the setup", func() { d.follow(d.setupSteps()) })
 		d.verifyAsPrinted(strings.NewReplacer("4 of 4 services", "3 of 3 services", "4 of 4 nodes", "5 of 5 nodes", "to 4 services",
-			"to 3 services", "12 of 12 ready", "9 ready, 0 blocked, 3 untested; see rhid status standbys").Replace(d.page(productionPage)))
+			"to 3 services", "12 of 12 ready", "9 ready, 0 blocked, 3 untested; see rhid status standbys",
+			"=> 4", "=> 5").Replace(d.page(productionPage)))
 	})
 }
 
@@ -106,11 +107,7 @@ func newDeployment(r *reader, deb string, nodes []string) *deployment {
 	r.bootProxies(deb, append(nodes, monitorHost)...)
 	d.must(monitorHost, "systemctl stop haproxy")
 	writeFile(r.t, d.hosts[operatorHost].file("/root/.ssh/config"), sshConfig+sharedConnections, 0o600)
-	names := "127.0.0.1 pager.bank.example mail.bank.example\n"
-	for _, node := range nodes { // Prometheus is not on the management network.
-		names += d.hosts[node].addressOn("eth1") + " " + node + "\n"
-	}
-	d.must(monitorHost, fmt.Sprintf("sed -i '/ lb-/d' /etc/hosts; echo '%s' >>/etc/hosts", names))
+	d.must(monitorHost, "echo 127.0.0.1 pager.bank.example mail.bank.example >>/etc/hosts")
 	d.pager = startPager(r.t, r.lab.Node(monitorHost))
 	return d
 }

@@ -169,7 +169,7 @@ func (r *reader) enter(host, line, shown string) string {
 		check = r.foresee(host, line)
 	}
 	began := time.Now()
-	readOnly := regexp.MustCompile(`^(rhid (status|doctor|explain|plan|audit)|vtysh -c|curl)`).MatchString(line)
+	readOnly := regexp.MustCompile(`^(rhid (status|doctor|explain|plan|audit)|vtysh -c|curl|promtool query)`).MatchString(line)
 	last := "none"
 	for {
 		printed, err := r.run(host, line)
