@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"rhid/cluster/internal/keyring"
 	"rhid/cluster/internal/message"
@@ -43,6 +44,9 @@ func (c *Cluster) RotateKey(ctx context.Context, key []byte) error {
 		return fmt.Errorf("rotate the key: nothing was changed: %w", err)
 	}
 	for _, op := range then {
+		if op == keyring.KeepOnly {
+			c.awaitOldMessages(ctx)
+		}
 		err := c.changeKeys(ctx, op, key)
 		if err == nil {
 			continue
@@ -55,6 +59,15 @@ func (c *Cluster) RotateKey(ctx context.Context, key []byte) error {
 		return fmt.Errorf("rotate the key (another attempt, with any key, ends it): %w", err)
 	}
 	return nil
+}
+
+// awaitOldMessages lets the messages that an earlier key has encrypted arrive. A node that had already removed that key
+// would lose them, and report their sender for a wrong key.
+func (c *Cluster) awaitOldMessages(ctx context.Context) {
+	select {
+	case <-ctx.Done():
+	case <-time.After(c.members.Profile.TCPTimeout):
+	}
 }
 
 // AddKey installs a decryption key on this node only. Operators use it to distribute a new key out of band

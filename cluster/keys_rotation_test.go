@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+
+	"rhid/cluster/memnet"
 )
 
 // During a key rotation, no node is declared dead and every state change arrives.
@@ -53,6 +55,27 @@ func TestRotateKey(t *testing.T) {
 			if p := m.gone() + m.problemSummary(); p != "" {
 				t.Errorf("%s:\n%s", m.name, p)
 			}
+		}
+	})
+}
+
+// The nodes far from each other are near the one that rotates the key, so its steps overtake their messages.
+func TestRotateKeyWaitsForSlowMessages(t *testing.T) {
+	inWorld(t, 3, func(w *world) {
+		list := w.whole()
+		w.net.Set(w.nodes[1].Address, w.nodes[2].Address, memnet.Path{Delay: 45 * time.Millisecond})
+		done := make(chan error, 1)
+		go func() { done <- list[0].RotateKey(w.t.Context(), GenerateKey()) }()
+		for load := 1; len(done) == 0; load++ {
+			w.publish(list[1], load)
+			w.pass(5 * time.Millisecond)
+		}
+		if err := <-done; err != nil {
+			t.Fatal(err)
+		}
+		w.pass(time.Second)
+		if problems := list[2].problemSummary(); problems != "" {
+			t.Error(problems)
 		}
 	})
 }
