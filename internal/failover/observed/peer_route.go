@@ -83,14 +83,14 @@ func (s *Service) trackAnnouncement(route *PeerRoute, state *cluster.ServiceStat
 
 // beganUnheard decides whether a peer that is heard again announces another route than before.
 //
-// That is so if its term has changed, or if it has just started. What the routers said about its
-// earlier route is then discarded.
+// That is so if its term has changed, or if it has just started. A peer that has been away may also have announced again
+// in its old term. What the routers said about its earlier route is then discarded.
 //
 // Without this rule, the loss of the earlier route would count against the new one, and this node would take over for nothing.
 //
-// Script: new-observer-clears-no-step-down.
+// Scripts: new-observer-clears-no-step-down, site-returns-and-fails-back-at-once.
 func (r *PeerRoute) beganUnheard(state *cluster.ServiceState) bool {
-	return r.unheard && (state.Term != r.term || state.Young)
+	return r.unheard && (state.Term != r.term || state.Young || state.PausedInTerm > 0)
 }
 
 // LastWithdrawal returns when this node or a live peer last stopped announcing.
