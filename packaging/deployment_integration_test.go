@@ -46,6 +46,8 @@ type deployment struct {
 	services    []*watchedService
 	expected    expectations // of the current step
 	judgedUntil time.Time    // Connections that began earlier belong to an earlier step.
+
+	lastOutageEnd time.Time // of any service, in the steps so far
 }
 
 // TestProductionPage runs docs/getting-started/production.md on fresh hosts, and on the running cluster of the case study.

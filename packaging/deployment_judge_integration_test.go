@@ -51,6 +51,8 @@ func (d *deployment) step(name string, action func()) {
 		d.reportTo(t)
 		defer d.reportTo(d.whole)
 		defer d.judge()
+		// The availability report would join this step's outage to one that has only just ended.
+		time.Sleep(time.Until(d.lastOutageEnd.Add(outageGap + reportTolerance)))
 		d.logf("the step begins at %s", time.Now().Format("15:04:05.00"))
 		d.connectTerminals()
 		action()
@@ -82,6 +84,11 @@ func (d *deployment) judge() {
 		met := s.experienceIn(window)
 		d.logf("%s: %d new connections were served by %v, and %d failed; outages: %v",
 			s.name, met.served, met.nodes, len(met.failures), met.outages)
+		for _, outage := range met.outages {
+			if outage.to.After(d.lastOutageEnd) {
+				d.lastOutageEnd = outage.to
+			}
+		}
 		d.judgeNewConnections(s, met)
 		d.judgeTerminals(s, met)
 		d.judgeMoves(s, met)
