@@ -135,7 +135,9 @@ func (d *deployment) judgeNewConnections(s *watchedService, met experience) {
 func (d *deployment) judgeWaitsBeside(gaps networkGaps, s *watchedService, met experience) {
 	for branch, waits := range met.waits {
 		for _, wait := range waits {
-			if !gaps.covers(branch, wait) {
+			hasFailed := slices.ContainsFunc(met.failures, func(a lab.Attempt) bool { return wait.contains(a.Start) })
+			isFelt := hasFailed || wait.length() > gapTolerance // A segment that is repeated at once delays nobody.
+			if isFelt && !gaps.covers(branch, wait) {
 				d.t.Errorf("%s: %s has waited for %v, but the network's gaps there were %v", s.name, branch, wait, gaps[branch])
 			}
 		}
