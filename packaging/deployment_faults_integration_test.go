@@ -162,6 +162,11 @@ func (d *deployment) closePortsEverywhere() {
 	}
 	counterClosed := d.closePortEverywhere(counter)
 	d.logf("before the repair:\n%s", d.hosts[operatorHost].ask("rhid status"))
+	// The active nodes are repaired first. A service would rightly move to a standby that push-files had reached earlier.
+	for _, s := range []bankService{atm, counter} {
+		d.must(s.main, fmt.Sprintf("nft add rule inet filter input tcp dport 800%d accept", s.number))
+		d.awaitAnswersFrom(d.service(s.name), s.main)
+	}
 	d.must(operatorHost, "./push-files")
 	d.failBack()
 	d.expected.outageLimits[atm.name] = time.Since(atmClosed) // "until you act"
