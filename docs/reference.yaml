@@ -537,7 +537,7 @@ checks:
     # how the password is sent (pap, chap; default pap)
     auth: pap
     # expected answer to an Access-Request (accept, reject, any; default accept)
-    expect: reject
+    expect: any
     # an answer must have a Message-Authenticator
     require_message_authenticator: false
     # NAS-Identifier of the request (default rhid)

@@ -30,7 +30,7 @@ const referenceHead = `# Every key of rhid's configuration, with its default and
 #   go test ./internal/config -run TestReference -update
 `
 
-// TestReference checks that docs/reference.yaml is valid, up to date and has every key.
+// TestReference checks that docs/reference.yaml is valid, draws no warning, is up to date and has every key.
 func TestReference(t *testing.T) {
 	text, err := os.ReadFile(referenceFile)
 	if err != nil {
@@ -39,6 +39,9 @@ func TestReference(t *testing.T) {
 	cfg, err := Parse("reference.yaml", text, nil)
 	if err != nil {
 		t.Fatal(err)
+	}
+	if warnings := cfg.Written.Warnings; len(warnings) > 0 {
+		t.Errorf("docs/reference.yaml shows what rhid advises against:\n%v", warnings)
 	}
 	found := map[string]bool{}
 	collect(reflect.ValueOf(cfg).Elem(), found)
