@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/netip"
 	"strings"
+	"time"
 
 	"github.com/chromedp/chromedp"
 )
@@ -46,7 +47,9 @@ func testPageWithSpare(d *dc) {
 	b.until("the spare takes over next", `[...document.querySelectorAll('#map td.next .node')].every((n) => n.textContent.startsWith('b2'))`)
 	b.pictureOnEachScreen("healthy")
 
-	d.load("counter", clientInterval, "client-b")
+	// A client with a limit on its attempts would fail in bursts, as a monitor does, and each node would wait 40 s for real clients.
+	const steadyPace = 50 * time.Millisecond
+	d.loadOf("counter", d.Node("client-b").Probe(serviceOf("counter").addr(), steadyPace))
 	for _, h := range dcHosts() {
 		defer d.closeFirewall(h.name, "counter")() //nolint:gocritic // the firewalls stay closed until the end
 	}
