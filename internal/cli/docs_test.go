@@ -209,8 +209,8 @@ func validateTemplate(text string) error {
 
 // others are the programs besides rhid that the manual calls.
 var others = regexp.MustCompile(
-	`^(\./\S+|\(umask|apt|cat|chmod|chown|cp|curl|echo|for|go|install|journalctl|ip|make|nft|openssl|printf|reboot|rm|scp|sleep|ssh|` +
-		`sudo|sysctl|systemctl|tar|touch|vtysh)\s`)
+	`^(\./\S+|\(umask|apt|cat|chmod|chown|cp|curl|echo|for|go|install|journalctl|ip|make|nft|openssl|printf|promtool|reboot|rm|scp|` +
+		`sleep|ssh|sudo|sysctl|systemctl|tar|touch|vtysh)\s`)
 
 // validateShell reports invalid rhid commands, unknown programs, and warnings about the file of a `rhid init`.
 func validateShell(t *testing.T, text string) error {
