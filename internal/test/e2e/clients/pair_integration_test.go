@@ -238,21 +238,13 @@ func nextHops(route []lab.KernelRoute) string {
 	return strings.Join(nodes, "+")
 }
 
-// routeHistory returns the successive next hops of the router's route. In a planned move, the old node lowers its route
-// only when its successor's is in place. The moment in which the router uses both is part of that one move.
+// routeHistory returns the successive next hops of the router's route.
 func (p *pair) routeHistory() []string {
-	const longestOverlap = time.Second
 	history := []string{p.initialNodes()}
-	events := slices.DeleteFunc(p.route.Events(), func(e lab.FIBEvent) bool { return e.Kind == lab.FIBDelete })
-	for i, e := range events {
-		if len(e.Hops) > 1 && i+1 < len(events) {
-			next := events[i+1]
-			hasMovedOn := len(next.Hops) == 1 && nextHops(next.Hops) != history[len(history)-1]
-			if hasMovedOn && next.At.Sub(e.At) < longestOverlap {
-				continue
-			}
+	for _, e := range p.route.Events() {
+		if e.Kind != lab.FIBDelete {
+			history = append(history, nextHops(e.Hops))
 		}
-		history = append(history, nextHops(e.Hops))
 	}
 	return slices.Compact(history)
 }
