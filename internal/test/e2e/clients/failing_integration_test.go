@@ -181,6 +181,6 @@ func TestDrainBehindSYNProxyToNodeWithoutListenerFails(t *testing.T) {
 	p.awaitServed(prober, p.lb1, time.Now())
 	t.Logf("outage of %v", failedFor(prober).Round(10*time.Millisecond))
 	if len(p.routeHistory()) > 1 {
-		p.wantRouteHistory("lb-1", "lb-2", "lb-1")
+		p.wantRouteHistory("lb-1", planned("lb-2"), "lb-1")
 	}
 }

@@ -268,9 +268,25 @@ func (p *pair) awaitRoute(n *lab.Node) time.Time {
 	}).At
 }
 
+const plannedPrefix = "planned: "
+
+// planned marks a step of a route's history as a planned move. In such a move, the old node lowers its route only when
+// its successor's is in place, so the router may use both on the way. In a failover it must not.
+func planned(node string) string { return plannedPrefix + node }
+
 func (p *pair) wantRouteHistory(want ...string) {
 	p.t.Helper()
-	if got := p.routeHistory(); !slices.Equal(got, want) {
+	const both = "lb-1+lb-2"
+	got := p.routeHistory()
+	var allowed []string
+	for _, step := range want {
+		node, isPlanned := strings.CutPrefix(step, plannedPrefix)
+		if next := len(allowed); isPlanned && next < len(got) && got[next] == both {
+			allowed = append(allowed, both)
+		}
+		allowed = append(allowed, node)
+	}
+	if !slices.Equal(got, allowed) {
 		p.t.Fatalf("the route led to %q, want %q", got, want)
 	}
 }

@@ -95,8 +95,8 @@ func TestKeptConnectionsEndOnlyWhereTheyFail(t *testing.T) {
 				p.unharmedTerminals(kept)()
 			}
 		}
-		if c.drained { // The old node lowers its route only when its successor's is in place, so the router briefly has both.
-			p.wantRouteHistory("lb-1", "lb-1+lb-2", "lb-2")
+		if c.drained {
+			p.wantRouteHistory("lb-1", planned("lb-2"))
 		} else {
 			p.wantRouteHistory("lb-1", "lb-2")
 		}

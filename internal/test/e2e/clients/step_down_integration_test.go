@@ -98,7 +98,7 @@ func TestProxyRestartLeavesNoStepDown(t *testing.T) {
 
 			p.lb1.Rhid("failback", "web", "--wait", "30s")
 			p.awaitSteadyState()
-			history = append(history, "lb-1")
+			history = append(history, planned("lb-1"))
 		}
 		p.wantRouteHistory(history...)
 	})

@@ -56,7 +56,7 @@ func TestServedClientsProveADrain(t *testing.T) {
 		p.wantCommand(p.lb1, "explain web", "0", `clients of port 443 are served at lb-2`)
 		p.wantCommand(p.lb1, "undrain node:lb-1 --wait 40s", "0", `announced by lb-1 verified: `)
 	}
-	p.wantRouteHistory("lb-1", "lb-2", "lb-1", "lb-2", "lb-1")
+	p.wantRouteHistory("lb-1", planned("lb-2"), planned("lb-1"), planned("lb-2"), planned("lb-1"))
 }
 
 func TestSharedFaultIsOneProblem(t *testing.T) {
