@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"net/netip"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -17,7 +18,8 @@ import (
 type kernels struct {
 	unreachable atomic.Bool
 	heartbeats  atomic.Int64
-	lastPacket  sync.Map // by source and destination
+	lastPacket  sync.Map // of any kind, by source and destination
+	lastBeat    sync.Map // the same for heartbeats
 }
 
 type probingTransport struct {
@@ -28,14 +30,18 @@ type probingTransport struct {
 }
 
 func (p probingTransport) LastPacket(from netip.Addr) (packet, heartbeat time.Time) {
-	stored, _ := p.lastPacket.Load([2]netip.Addr{from, p.self})
-	at, _ := stored.(time.Time)
-	return at, at
+	timeIn := func(times *sync.Map) time.Time {
+		stored, _ := times.Load([2]netip.Addr{from, p.self})
+		at, _ := stored.(time.Time)
+		return at
+	}
+	return timeIn(&p.lastPacket), timeIn(&p.lastBeat)
 }
 
 func (p probingTransport) SendHeartbeat(to netip.AddrPort) {
 	p.heartbeats.Add(1)
 	p.lastPacket.Store([2]netip.Addr{p.self, to.Addr()}, time.Now())
+	p.lastBeat.Store([2]netip.Addr{p.self, to.Addr()}, time.Now())
 }
 
 func (p probingTransport) StartHandshake(netip.AddrPort) func() bool {
@@ -123,6 +129,32 @@ func TestHeartbeatsEndAfterTheOverload(t *testing.T) {
 		before := k.heartbeats.Load()
 		if w.pass(10 * time.Second); k.heartbeats.Load() != before {
 			w.t.Errorf("%d heartbeats", k.heartbeats.Load()-before)
+		}
+	})
+}
+
+// A peer whose packets arrive is no reason to open a firewall, unless its replies stay away for long.
+func TestUDPIsNotLostWhilePacketsArrive(t *testing.T) {
+	withKernels(t, 3, func(w *world, k *kernels, list []*member) {
+		observer, peer := list[0].s.self().Address, list[2].s.self().Address
+		w.paths(func(from, to netip.Addr, p *memnet.Path) { p.CutPackets = from == observer && to == peer })
+		isReported := func(m *member, about string) bool { return strings.Contains(m.problemSummary(), "udp-lost "+about) }
+		hearPeerFor := func(length time.Duration) {
+			for range length / membership.TickEvery {
+				k.lastPacket.Store([2]netip.Addr{peer, observer}, time.Now())
+				w.pass(membership.TickEvery)
+			}
+		}
+		hearPeerFor(5 * time.Second)
+		if isReported(list[0], "n2") {
+			w.t.Errorf("the node that receives packets reports:\n%s", list[0].problemSummary())
+		}
+		if !isReported(list[2], "n0") {
+			w.t.Error("the node that receives no packet reports nothing")
+		}
+		hearPeerFor(15 * time.Second)
+		if !isReported(list[0], "n2") {
+			w.t.Error("a lasting lack of replies is not reported")
 		}
 	})
 }

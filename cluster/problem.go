@@ -62,6 +62,12 @@ const (
 	// lostAfter is how long a live peer's record may stay missing, despite retries, before the path MTU is
 	// suspected: stamps are small, but records may be large.
 	lostAfter = 15 * time.Second
+	// blockedRounds is the number of rounds of probes after which UDP counts as blocked. It exceeds the limit of
+	// Peer.NeedsTCP, so that random packet loss raises no alarm.
+	blockedRounds = 7
+	// unansweredRounds replaces blockedRounds while other packets of the peer arrive. Its replies may then only be late,
+	// or memberlist may have stopped pinging it. If this node's packets are blocked, the peer reports that sooner.
+	unansweredRounds = 5 * blockedRounds
 )
 
 // reportRefusedSource raises a problem for traffic that the gate rejected.
@@ -121,14 +127,12 @@ func (c *Cluster) derivedProblems(v *View, now time.Time) []Problem {
 
 // pathProblem reports UDP loss or an MTU fault on the path to a live peer.
 func pathProblem(p *replication.Peer, profile membership.Profile, now time.Time) Problem {
-	// The limit is higher than that of Peer.NeedsTCP, so that random packet loss raises no alarm.
-	blocked := p.MissedPings(7, now)
 	switch {
 	case p.Rejection != "": // the peer rejects this node, and drops its packets on purpose
 		return Problem{}
-	case blocked && p.RoundTrip() > profile.ProbeTimeout*9/10:
+	case p.MissedPings(blockedRounds, now) && p.RoundTrip() > profile.ProbeTimeout*9/10:
 		return Problem{Code: ProblemUDP, Cause: CauseRoundTrip, Evidence: profile.TooFar(p.RoundTrip())}
-	case blocked:
+	case p.SendsNoPackets(blockedRounds, now) || p.MissedPings(unansweredRounds, now):
 		return Problem{Code: ProblemUDP, Evidence: "it answers over TCP but not over UDP"}
 	case p.MissingFor(now) > lostAfter:
 		const evidence = "it answers small packets, but its state does not arrive: large packets are lost; check the path MTU"

@@ -90,10 +90,22 @@ func (p *Peer) silentFor(now time.Time) time.Duration { return now.Sub(later(p.L
 
 // MissedPings reports whether a live peer has sent no UDP reply for that many rounds of probes. It counts only the time
 // since the last stall of this node, because a stalled node sends no pings.
-func (p *Peer) MissedPings(rounds int, now time.Time) bool {
+func (p *Peer) MissedPings(rounds int, now time.Time) bool { return p.isOverdue(p.Pong, rounds, now) }
+
+// SendsNoPackets reports whether no UDP packet of any kind has come from a live peer for that many rounds of probes.
+func (p *Peer) SendsNoPackets(rounds int, now time.Time) bool {
+	last := p.Pong
+	if prober := p.table.Prober; prober != nil {
+		packet, _ := prober.LastPacket(p.Node.Address)
+		last = later(last, packet)
+	}
+	return p.isOverdue(last, rounds, now)
+}
+
+func (p *Peer) isOverdue(last time.Time, rounds int, now time.Time) bool {
 	t := p.table
 	limit := t.Profile.ProbeInterval*time.Duration(len(t.Peers)*rounds) + time.Second + t.LagAllowance(now)
-	return p.Alive && !t.IsStalled(now) && now.Sub(later(later(p.AliveAt, p.Pong), t.resumedAt)) > limit
+	return p.Alive && !t.IsStalled(now) && now.Sub(later(later(p.AliveAt, last), t.resumedAt)) > limit
 }
 
 // RoundTrip returns the round-trip time to the peer, or 0 if it is unknown. It is measured over TCP, because memberlist

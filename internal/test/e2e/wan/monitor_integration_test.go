@@ -80,7 +80,7 @@ func (m *monitor) update(host string, status *control.Status) (previous *control
 	}
 	status.Alarms = slices.DeleteFunc(status.Alarms, func(a control.Alarm) bool { return a.Code == m.ignored })
 	for _, alarm := range status.Alarms {
-		m.alarms[alarm.Code+" on "+host] = true
+		m.alarms[fmt.Sprintf("%s on %s (%s)", alarm.Code, host, alarm.Detail)] = true
 	}
 	return previous
 }
