@@ -15,6 +15,7 @@ const (
 
 // followCause gives the alert the cause that the nodes report now, with its evidence and advice.
 // The latest report that names a cause counts, because some nodes may lack the evidence or run an older release.
+// If the affected node reports the same cause, its evidence is used, because only it has the results of its health checks.
 func (n *Notifier) followCause(a *trackedAlarm) {
 	var best *control.Event
 	for _, report := range a.raisedBy {
@@ -22,13 +23,23 @@ func (n *Notifier) followCause(a *trackedAlarm) {
 			best = report
 		}
 	}
-	if best == nil || best.Alarm.Cause == a.Cause {
+	if best == nil {
+		return
+	}
+	own := a.raisedBy[best.Alarm.AffectedNode]
+	isConfirmed := own != nil && own.Alarm != nil && own.Alarm.Cause == best.Alarm.Cause
+	if isConfirmed {
+		best = own
+	}
+	switch {
+	case best.Alarm.Cause != a.Cause:
+		a.changedAt = time.Now()
+	case !isConfirmed || a.event.Node == own.Node:
 		return
 	}
 	began := a.Began
 	a.Alert = n.newAlert(best)
 	a.Began = began
-	a.changedAt = time.Now()
 }
 
 func isBetterReport(report, other *control.Event) bool {

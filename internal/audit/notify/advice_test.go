@@ -162,3 +162,18 @@ func TestNodeWithoutEvidenceDoesNotReplaceTheCause(t *testing.T) {
 		t.Errorf("got %+v, want one alert with the firewall as its cause, since the first report", got)
 	}
 }
+
+func TestAlertHasTheEvidenceOfTheAffectedNode(t *testing.T) {
+	for _, order := range [][]string{{"lb-2", "lb-1", "lb-3"}, {"lb-1", "lb-2", "lb-3"}} {
+		n := newNotifier(config.Notify{})
+		for i, node := range order {
+			n.trackAlarms(&control.Event{
+				Time: time.Unix(int64(i), 0), Node: node, Kind: "alarm", Code: control.AlarmProxyFull, Subject: "pos@lb-1",
+				What: stateFiring, Detail: "seen by " + node, Alarm: &control.AlarmFields{AffectedNode: "lb-1"},
+			})
+		}
+		if got := n.pendingAlarms(time.Now()); len(got) != 1 || got[0].Detail != "seen by lb-1" || got[0].Began.Unix() != 0 {
+			t.Errorf("after reports by %v, got %+v, want one alert with the evidence of lb-1, since the first report", order, got)
+		}
+	}
+}
