@@ -27,7 +27,8 @@ func Lock() error {
 	if err != nil {
 		return fmt.Errorf("finding the executable's pages: %w", err)
 	}
-	for _, m := range fileMappings(string(maps)) {
+	segments := fileMappings(string(maps))
+	for _, m := range append(segments, mapBorders(segments)...) {
 		if _, _, errno := unix.Syscall(unix.SYS_MLOCK, m.start, m.end-m.start, 0); errno != 0 {
 			return errors.Join(fmt.Errorf("locking the executable's pages: %w", errno), unix.Munlockall())
 		}
@@ -49,17 +50,20 @@ func isUnlimited() bool {
 	return err == nil && unix.Munmap(trial) == nil
 }
 
-// mapping is a range of addresses, without its end.
-type mapping struct{ start, end uintptr }
+// mapping is a range of addresses, without its end, that shows a part of a file.
+type mapping struct {
+	start, end uintptr
+	inode      uint64
+	offset     int64 // in the file
+}
 
 // fileMappings returns the readable mappings of files in the text of /proc/self/maps.
 func fileMappings(maps string) (found []mapping) {
 	for line := range strings.Lines(maps) {
 		var m mapping
-		var permissions, offset, device string
-		var inode uint64
-		_, err := fmt.Sscanf(line, "%x-%x %s %s %s %d", &m.start, &m.end, &permissions, &offset, &device, &inode)
-		if err == nil && inode != 0 && m.start < m.end && strings.HasPrefix(permissions, "r") {
+		var permissions, device string
+		_, err := fmt.Sscanf(line, "%x-%x %s %x %s %d", &m.start, &m.end, &permissions, &m.offset, &device, &m.inode)
+		if err == nil && m.inode != 0 && m.start < m.end && strings.HasPrefix(permissions, "r") {
 			found = append(found, m)
 		}
 	}

@@ -14,8 +14,20 @@ const sampleMaps = `00400000-01200000 r-xp 00000000 fe:00 1234    /usr/bin/rhid
 `
 
 func TestFileMappings(t *testing.T) {
-	want := []mapping{{0x400000, 0x1200000}, {0x1200000, 0x2500000}}
+	want := []mapping{{0x400000, 0x1200000, 1234, 0}, {0x1200000, 0x2500000, 1234, 0xe00000}}
 	if diff := cmp.Diff(want, fileMappings(sampleMaps), cmp.AllowUnexported(mapping{})); diff != "" {
+		t.Error(diff)
+	}
+}
+
+func TestSplitFolios(t *testing.T) {
+	mappings := []mapping{
+		{start: 0x400000, end: 0x1618000, inode: 1},
+		{start: 0x1618000, end: 0x2885000, inode: 1, offset: 0x1218000},
+		{start: 0x2885000, end: 0x2a00000, inode: 1, offset: 0x2485000},
+		{start: 0x7000000, end: 0x7001000, inode: 2, offset: 0x1000},
+	}
+	if diff := cmp.Diff([]int64{0x1200000, 0x2400000}, splitFolios(mappings, 1)); diff != "" {
 		t.Error(diff)
 	}
 }

@@ -3,6 +3,7 @@
 package hosts
 
 import (
+	"encoding/binary"
 	"fmt"
 	"os"
 	"regexp"
@@ -200,12 +201,50 @@ for line in open(f"/proc/{pid}/maps"):
 	return absent
 }
 
+// reclaimableCode returns how many KiB of a process's code the kernel has not marked as locked. Unlike pageOut, this finds
+// the pages that only a real shortage of memory takes away.
+func reclaimableCode(t *testing.T, pid int) (kib int) {
+	t.Helper()
+	const presentBit, frameBits, lockedFlag = 1 << 63, 1<<55 - 1, 1 << 33 // see the kernel's pagemap.rst and kernel-page-flags.h
+	entryOf := func(path string, index uint64) uint64 {
+		file, err := os.Open(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer file.Close()
+		var entry [8]byte
+		if _, err := file.ReadAt(entry[:], int64(index)*int64(len(entry))); err != nil {
+			t.Fatal(err)
+		}
+		return binary.NativeEndian.Uint64(entry[:])
+	}
+	maps, err := os.ReadFile(fmt.Sprintf("/proc/%d/maps", pid))
+	if err != nil {
+		t.Fatal(err)
+	}
+	var start, end uint64
+	if _, err := fmt.Sscanf(string(maps), "%x-%x r-xp", &start, &end); err != nil { // The code comes first.
+		t.Fatal(err)
+	}
+	pageSize := uint64(os.Getpagesize())
+	for page := start / pageSize; page < end/pageSize; page++ {
+		entry := entryOf(fmt.Sprintf("/proc/%d/pagemap", pid), page)
+		if entry&presentBit == 0 || entryOf("/proc/kpageflags", entry&frameBits)&lockedFlag == 0 {
+			kib += int(pageSize >> 10)
+		}
+	}
+	return kib
+}
+
 func TestReclaimMovesNothing(t *testing.T) {
 	t.Parallel()
 	f := ipv4Lab()
 	p := prepareFromInit(t, f, privateCopy(t))
 	p.startWithBFD()
 	p.wantNoMove(f, func() {
+		if unlocked := reclaimableCode(t, p.daemons["lb1"].Pid()); unlocked > 0 {
+			t.Errorf("%d KiB of the daemon's code are not locked", unlocked)
+		}
 		if absent := pageOut(t, p.daemons["lb1"].Pid()); absent > 0 {
 			t.Errorf("%d KiB of the daemon must be read from the disk", absent)
 		}

@@ -1,0 +1,47 @@
+package memlock
+
+import (
+	"slices"
+
+	"golang.org/x/sys/unix"
+)
+
+// largestFolio is the size and the alignment of the largest unit in which a kernel with pages of 4 KiB caches a file.
+const largestFolio = 2 << 20
+
+// mapBorders maps the executable again around each border between its segments, and returns those mappings.
+//
+// Linux locks a folio only if it lies within one mapping. It would still reclaim the folio in which the code ends, and
+// that part of the code is rhid's own. The mappings share their pages with the segments, so they need no more memory.
+// A border that cannot be mapped is left out, because the rest is still worth locking.
+func mapBorders(segments []mapping) (borders []mapping) {
+	executable, err := unix.Open("/proc/self/exe", unix.O_RDONLY|unix.O_CLOEXEC, 0)
+	if err != nil {
+		return nil
+	}
+	defer unix.Close(executable)
+	var file unix.Stat_t
+	if unix.Fstat(executable, &file) != nil {
+		return nil
+	}
+	for _, offset := range splitFolios(segments, file.Ino) {
+		length := uintptr(min(largestFolio, file.Size-offset))
+		if start, err := unix.MmapPtr(executable, offset, nil, length, unix.PROT_READ, unix.MAP_PRIVATE); err == nil {
+			borders = append(borders, mapping{start: uintptr(start), end: uintptr(start) + length, inode: file.Ino, offset: offset})
+		}
+	}
+	return borders
+}
+
+// splitFolios returns the offsets in a file of the folios that may reach beyond one of its mappings.
+func splitFolios(mappings []mapping, inode uint64) (offsets []int64) {
+	for _, m := range mappings {
+		for _, border := range []int64{m.offset, m.offset + int64(m.end-m.start)} {
+			if within := border % largestFolio; m.inode == inode && within != 0 {
+				offsets = append(offsets, border-within)
+			}
+		}
+	}
+	slices.Sort(offsets)
+	return slices.Compact(offsets)
+}
