@@ -184,6 +184,8 @@ func (g *guestLab) cloneGetsItsOwnID() {
 	g.must("lb-1", "scp /etc/frr/frr.conf /etc/frr/daemons 10.1.0.12:/etc/frr/ && scp prepare-host.sh host-lb-2.conf 10.1.0.12:")
 	g.lb2.run("systemctl start frr")
 	g.lb2.until("the clone runs OSPF", func() bool { return strings.Contains(g.lb2.ask("vtysh -c 'show ip ospf'"), "ID: 10.1.0.11") })
+	// Without an adjacency, FRR would take the new router ID at once, and the script would have nothing to correct.
+	g.lb2.until("the clone's adjacency", func() bool { return strings.Contains(g.lb2.ask("vtysh -c 'show ip ospf neighbor'"), "Full") })
 	out := g.lb2.run("cd /root; sh prepare-host.sh host-lb-2.conf")
 	for _, want := range []string{"as on a cloned host", "the IPv4 default route does not leave by eth1"} {
 		if !strings.Contains(out, want) {
