@@ -19,7 +19,7 @@ func startOSPFPair(t *testing.T, daemon string, prepare func(*ospfStop)) *ospfSt
 	s := &ospfStop{ospfLab: newOSPFLab(t)}
 	s.vips = []ospfVIP{{"10.255.0.10/32", "atm", "lb2", "IPv4"}, {"fd00:255::10/128", "atm", "lb2", "IPv6"}}
 	if daemon == "bird" {
-		s.speakBIRD()
+		s.speakBIRD(nil)
 	}
 	prepare(s)
 	s.Node("lb1").Serve(":9100")

@@ -49,7 +49,7 @@ func startOSPFStop(t *testing.T, daemon string) *ospfStop {
 	}
 	l.vips = slices.DeleteFunc(l.vips, func(v ospfVIP) bool { return v.service != "atm" })
 	if daemon == "bird" {
-		s.speakBIRD()
+		s.speakBIRD(nil)
 	}
 	for _, host := range []string{"lb1", "lb2"} {
 		l.Node(host).Serve(fmt.Sprintf(":%d", ospfStopPort))
@@ -61,8 +61,9 @@ func startOSPFStop(t *testing.T, daemon string) *ospfStop {
 	return s
 }
 
-// speakBIRD replaces FRR with BIRD on both hosts and on core.
-func (s *ospfStop) speakBIRD() {
+// speakBIRD replaces FRR with BIRD on both hosts and on core. Edits change the named nodes' files before BIRD starts,
+// because an OSPF instance that restarts within its first seconds can leave a Full adjacency without routes.
+func (s *ospfStop) speakBIRD(edits map[string]*strings.Replacer) {
 	s.t.Helper()
 	host, err := s.Node("bird").ReadFile("/etc/bird/bird.conf")
 	if err != nil {
@@ -78,6 +79,9 @@ func (s *ospfStop) speakBIRD() {
 		"lb2":  strings.Replace(host, "10.1.3.1", "10.1.2.1", 1),
 		"core": strings.Replace(core, "router id 10.3.0.1", "router id 10.1.1.2", 1),
 	} {
+		if edit := edits[name]; edit != nil {
+			text = edit.Replace(text)
+		}
 		n := s.Node(name)
 		n.Must("/usr/lib/frr/frrinit.sh", "stop")
 		n.WriteFile("/tmp/bird.conf", text)

@@ -52,16 +52,9 @@ func (s *ospfStop) moveToStubArea(daemon string) {
 		}
 		return
 	}
-	s.speakBIRD()
-	for node, edits := range map[string]*strings.Replacer{
+	s.speakBIRD(map[string]*strings.Replacer{
 		"lb1": strings.NewReplacer("area 0 {", "area 1 { stub;", "export filter to_ospf", "export none"), // BIRD refuses any other
 		"core": strings.NewReplacer(`"eth*"`, `-"eth1", "eth*"`,
 			"area 0 {", `area 1 { stub; summary; interface "eth1" { type ptp; hello 1; dead 4; }; }; area 0 {`),
-	} {
-		n := s.Node(node)
-		n.WriteFile("/tmp/bird.conf", edits.Replace(n.Must("cat", "/tmp/bird.conf")))
-		if out := n.Must("birdc", "configure"); !strings.Contains(out, "Reconfigur") {
-			s.t.Fatalf("%s: %s", node, out)
-		}
-	}
+	})
 }
