@@ -9,28 +9,27 @@ import (
 // largestFolio is the size and the alignment of the largest unit in which a kernel with pages of 4 KiB caches a file.
 const largestFolio = 2 << 20
 
-// mapBorders maps the executable again around each border between its segments, and returns those mappings.
+// lockBorders maps the executable again around each border between its segments, and locks those mappings.
 //
 // Linux locks a folio only if it lies within one mapping. It would still reclaim the folio in which the code ends, and
 // that part of the code is rhid's own. The mappings share their pages with the segments, so they need no more memory.
-// A border that cannot be mapped is left out, because the rest is still worth locking.
-func mapBorders(segments []mapping) (borders []mapping) {
+// They do count against RLIMIT_MEMLOCK. A border that cannot be locked is left out, so that the rest stays locked.
+func lockBorders(segments []mapping) {
 	executable, err := unix.Open("/proc/self/exe", unix.O_RDONLY|unix.O_CLOEXEC, 0)
 	if err != nil {
-		return nil
+		return
 	}
 	defer unix.Close(executable)
 	var file unix.Stat_t
 	if unix.Fstat(executable, &file) != nil {
-		return nil
+		return
 	}
 	for _, offset := range splitFolios(segments, file.Ino) {
-		length := uintptr(min(largestFolio, file.Size-offset))
-		if start, err := unix.MmapPtr(executable, offset, nil, length, unix.PROT_READ, unix.MAP_PRIVATE); err == nil {
-			borders = append(borders, mapping{start: uintptr(start), end: uintptr(start) + length, inode: file.Ino, offset: offset})
+		length := int(min(largestFolio, file.Size-offset))
+		if border, err := unix.Mmap(executable, offset, length, unix.PROT_READ, unix.MAP_PRIVATE); err == nil {
+			_ = unix.Mlock(border) // best effort
 		}
 	}
-	return borders
 }
 
 // splitFolios returns the offsets in a file of the folios that may reach beyond one of its mappings.

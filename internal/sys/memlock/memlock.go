@@ -28,11 +28,12 @@ func Lock() error {
 		return fmt.Errorf("finding the executable's pages: %w", err)
 	}
 	segments := fileMappings(string(maps))
-	for _, m := range append(segments, mapBorders(segments)...) {
+	for _, m := range segments {
 		if _, _, errno := unix.Syscall(unix.SYS_MLOCK, m.start, m.end-m.start, 0); errno != 0 {
 			return errors.Join(fmt.Errorf("locking the executable's pages: %w", errno), unix.Munlockall())
 		}
 	}
+	lockBorders(segments)
 	return nil
 }
 
