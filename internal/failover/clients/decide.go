@@ -51,6 +51,8 @@ type Loss struct {
 	Filter Filter
 	// FilterCameWithService means that the filter was known before this node began to announce.
 	FilterCameWithService bool
+	// LockedOut has the ports whose new connections were last seen to fail during this loss, at any node.
+	LockedOut []cluster.ServicePort
 	// PassedHere means that some of the lost probes had passed at this node. The loss is then a new event: it is not
 	// the known filter, and it has not come with the service from another node.
 	PassedHere bool

@@ -22,6 +22,7 @@ type portLoss struct {
 	connectedBefore bool // A new connection had completed here during this loss, before this watch of it began.
 	knownFilter     bool // The nodes had put this loss down to a filter before this watch of it began.
 	inheritedFilter bool // That filter was known before this node began to announce.
+	wasLockedOut    bool // New connections have failed behind that filter, so it is not known to let any client pass.
 
 	// These two outlast the peers' reports, which end when a peer restarts.
 	earlierFailures      []cluster.FailedPorts // The loss has come with the service from nodes that failed at these ports.
@@ -56,6 +57,7 @@ func (w *Watch) trackLosses(in *Situation, now time.Time) {
 				p.loss.connectedBefore = p.loss.knownFilter && w.connected[target{address, key}]
 			}
 			w.rememberConnection(target{address, key}, p.hasCompletedDuringLoss())
+			p.loss.wasLockedOut = slices.Contains(loss.LockedOut, target{address, key}.servicePort())
 			p.loss.follow(in)
 		}
 	}
@@ -137,7 +139,7 @@ func (w *Watch) failuresConfirmLoss(v *vip, key clientwatch.Port, now time.Time)
 	if w.workHasStopped(v, p, now) {
 		return true
 	}
-	onlyFilterIsKnown := p.awaitsClients && !p.loss.followsFailure
+	onlyFilterIsKnown := p.awaitsClients && !p.loss.followsFailure && !p.loss.wasLockedOut
 	if w.hasNewConnection(v, key) || onlyFilterIsKnown {
 		return false
 	}

@@ -39,6 +39,7 @@ func (s *Service) ForClients(own *Own, suspected []netip.Prefix) (in clients.Sit
 		}
 		loss.Filter = s.lossVerdicts[vip].knownFilter
 		loss.FilterCameWithService = s.lossVerdicts[vip].filterIsInherited
+		loss.LockedOut = s.lossVerdicts[vip].lockedOut
 		untested := own.SteppedDown && s.LacksObserver(vip)
 		if lost || slices.Contains(suspected, vip) || s.hasStalled(vip) || untested {
 			in.Losses = append(in.Losses, loss)

@@ -35,6 +35,8 @@ type lossVerdict struct {
 	// This is what some node has put down to a filter since the probes last passed. It outlasts a move.
 	knownFilter       clients.Filter
 	filterIsInherited bool // That filter was known before this node began to announce.
+	// New connections to these ports have failed at some node since the probes last passed, and none has completed afterwards.
+	lockedOut []cluster.ServicePort
 	// These peers' service probes have passed at this node since it began to announce, and were not put down to a filter afterwards.
 	admitted []string
 
@@ -44,6 +46,7 @@ type lossVerdict struct {
 	neighbourReachesSince time.Time // The VIP is lost here, and a neighbour reaches it.
 	unroutedSince         time.Time // The VIP is lost at this node alone, and its routers' replies are lost too.
 	filterChangedSince    time.Time // The reports contradict knownFilter.
+	passingSince          time.Time // The reports contradict lockedOut.
 	refutedSince          time.Time // Other nodes show that the confirmed loss concerns no client.
 }
 

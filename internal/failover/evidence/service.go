@@ -164,6 +164,7 @@ func (s *Service) Update(own *Own) Summary {
 	for _, vip := range s.view.VIPs() {
 		s.lossVerdicts[vip].filtered = j.isFiltered(vip) // 5
 		j.rememberFilter(vip)
+		j.rememberLockedOut(vip)
 		j.rememberAdmitted(vip)
 	}
 
