@@ -11,6 +11,7 @@ var recoveryRules = []rule{
 	{"closed-everywhere", "clients/futile_moves.go", "slices.Contains(in.Standbys.NoneListens, e.Port)", "!OFF && $"},
 	{"dropped-everywhere", "clients/futile_moves.go", "slices.Contains(in.Standbys.NoneAccepts, port)", "!OFF && $"},
 	{"monitor-polls-closed-port", "clients/futile_moves.go", "(p.loss.followsFailure || filterExplains) && othersAreServed", "!OFF && $"},
+	{"lockout-outlasts-failover", "clients/loss.go", "!p.loss.wasLockedOut", "(OFF || $)"},
 	{"move-cures-one-port", "clients/futile_moves.go", "!slices.ContainsFunc(failed, isCured)", "OFF || $"},
 	{"different-ports-count-apart", "recovery/common_faults.go", "p.FailedPorts.MayInclude(t.FailedPorts...)", "(OFF || $)"},
 	{"router-drops-port", "clients/verdicts.go", "p.seen.arrivals.isCutOff(began, now, lossTime)", "!OFF && $"},
