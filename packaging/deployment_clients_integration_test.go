@@ -131,6 +131,12 @@ type experience struct {
 	outages  []period            // the waits of all branches, joined as the availability report does it
 }
 
+// isFelt reports that a wait has cost a connection, or noticeable time. A segment that is repeated at once delays nobody.
+func (e experience) isFelt(wait period) bool {
+	hasFailed := slices.ContainsFunc(e.failures, func(a lab.Attempt) bool { return wait.contains(a.Start) })
+	return hasFailed || wait.length() > gapTolerance
+}
+
 func (s *watchedService) experienceIn(window period) experience {
 	e := experience{waits: map[string][]period{}}
 	nodes := map[string]bool{}

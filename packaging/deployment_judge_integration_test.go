@@ -5,6 +5,7 @@ package packaging
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -135,9 +136,7 @@ func (d *deployment) judgeNewConnections(s *watchedService, met experience) {
 func (d *deployment) judgeWaitsBeside(gaps networkGaps, s *watchedService, met experience) {
 	for branch, waits := range met.waits {
 		for _, wait := range waits {
-			hasFailed := slices.ContainsFunc(met.failures, func(a lab.Attempt) bool { return wait.contains(a.Start) })
-			isFelt := hasFailed || wait.length() > gapTolerance // A segment that is repeated at once delays nobody.
-			if isFelt && !gaps.covers(branch, wait) {
+			if met.isFelt(wait) && !gaps.covers(branch, wait) {
 				d.t.Errorf("%s: %s has waited for %v, but the network's gaps there were %v", s.name, branch, wait, gaps[branch])
 			}
 		}
@@ -212,7 +211,13 @@ func (d *deployment) judgeReport(s *watchedService, met experience, node string,
 			return (outage.length() - counterpart).Abs() > reportTolerance
 		})
 	}
-	if disagrees(met.outages, reported) || disagrees(reported, met.outages) {
+	// A segment that is repeated at once lengthens the outage before it, but gives the nodes nothing to report.
+	reportable := slices.DeleteFunc(slices.Clone(met.outages), func(outage period) bool {
+		return !slices.ContainsFunc(slices.Concat(slices.Collect(maps.Values(met.waits))...), func(wait period) bool {
+			return outage.includes(wait) && met.isFelt(wait) && !disturbed.includes(wait)
+		})
+	})
+	if disagrees(reportable, reported) || disagrees(reported, met.outages) {
 		d.t.Errorf("%s: the clients had the outages %v, but %s reports %v", s.name, met.outages, node, reported)
 	}
 }
