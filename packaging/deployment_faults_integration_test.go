@@ -30,8 +30,6 @@ const (
 	deadServerWait = 13 * time.Second
 	// standbyFaultWait is the time in which docs/how-to/standbys.md promises to report a blocked standby.
 	standbyFaultWait = 40 * time.Second
-	// ospfReturnWait is the pause that docs/how-to/incident.md asks for before a fail-back. FRR may reject a route that returns sooner.
-	ospfReturnWait = 70 * time.Second
 )
 
 // fault is a failure that rhid should end by itself.
@@ -83,14 +81,10 @@ func (d *deployment) failBack() {
 
 func (d *deployment) killProxy() {
 	node := counter.main
-	withdrawnBy := time.Now().Add(deadProxyWait)
 	d.failOver(fault{
 		subject: "node:" + node, nodes: []string{node}, wait: deadProxyWait, alarm: control.AlarmCannotServe, estimate: failedCheck,
 		inject: func() { d.must(node, "systemctl stop haproxy") }, // systemd would restart a proxy that was killed
 	})
-	if slices.Contains(d.variant, "OSPF") {
-		time.Sleep(time.Until(withdrawnBy.Add(ospfReturnWait)))
-	}
 	d.must(node, "systemctl start haproxy")
 	d.failBack()
 }

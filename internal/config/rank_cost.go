@@ -32,7 +32,7 @@ func (s *Service) metricsDiffer(rank, other int) bool {
 // BIRD copies the kernel metric into the cost. FRR does so only from 9.0 on, so it is relied on only with tiers. A routing
 // daemon that the configuration does not name is assumed to copy the metric, but is given no takeover route.
 func (k *Kernel) whySameCost(s *Service, rank, other int) string {
-	isBIRD := slices.Equal(k.Readback.From, []string{"bird"})
+	isBIRD := k.IsBIRD()
 	hasTiers := k.NextHop == "tier" && !isBIRD
 	hasIPv6 := slices.ContainsFunc(s.VIPs, func(vip netip.Prefix) bool { return vip.Addr().Is6() })
 	switch {
@@ -61,3 +61,6 @@ func (k *Kernel) tierOf(rank int) int {
 	}
 	return k.Tiers[min(rank, len(k.Tiers)-1)]
 }
+
+// IsBIRD reports that BIRD is known to be the hosts' only routing daemon.
+func (k *Kernel) IsBIRD() bool { return slices.Equal(k.Readback.From, []string{"bird"}) }

@@ -215,6 +215,17 @@ func TestSuccessors(t *testing.T) {
 		when("IGP: between the sites", true, remote, igp),
 		when("IGP: not within this one", false, local, igp),
 	)
+	returnsAfter := func(pause time.Duration) step {
+		return inTurn(steady("a2"), says("a2", noRoute), wait(pause), elected("a2"))
+	}
+	check(t, flag(func(s handover.Successors) bool { return s.MayBeRejected }),
+		when("rejected: a quick return", true, with(viaKernel), returnsAfter(time.Minute)),
+		when("rejected: for a while", true, with(viaKernel), returnsAfter(time.Minute), wait(timing.RejectedLSA-time.Second)),
+		when("rejected: accepted by now", false, with(viaKernel), returnsAfter(time.Minute), wait(timing.RejectedLSA)),
+		when("rejected: forgotten everywhere", false, with(viaKernel), returnsAfter(timing.FlushedLSAMemory)),
+		when("rejected: another node has withdrawn", false, with(viaKernel), takesOver("b1")),
+		when("rejected: BGP", false, returnsAfter(time.Minute)),
+	)
 	check(t, func(w *world) time.Duration { return max(outranked(w).Successors.LSADueAt.Sub(w.node.Now), 0) },
 		when("LSA: flushed before", timing.LSAInterval-time.Second, takesOver("b1")),
 		when("LSA: just heard again", timing.DroppedLSA, elected("b1"), func(w *world) { w.node.Peer("b1").Since = w.node.Now }),

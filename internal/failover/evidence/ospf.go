@@ -73,6 +73,25 @@ func (s *Service) lsaDueAt(successor *cluster.NodeView) time.Time {
 	return due
 }
 
+// mayBeRejected decides whether some routers may still be rejecting the OSPF route of a successor that withdrew it only recently.
+//
+// For FlushedLSAMemory (70 s), an FRR router may remember the withdrawal after the host has forgotten it. It then takes the new
+// LSA for an old one, until RejectedLSA (20 s) after the announcement. A shorter convergence_time ends that wait sooner.
+// BIRD on the host does not forget, so its LSAs are never rejected.
+//
+// Without this rule, a quick fail-back would withdraw the only route that those routers have, and their clients would fail.
+//
+// Script: wait-for-rejected-lsa.
+func (s *Service) mayBeRejected(successor *cluster.NodeView) bool {
+	conf := s.view.Node.Config()
+	route := s.facts.Peer(successor.Name)
+	hasReturned := !route.FlushedAt.IsZero() && route.AnnouncingSince.Sub(route.FlushedAt) < timing.FlushedLSAMemory
+	if !hasReturned || s.usesBGP() || conf.Kernel.IsBIRD() {
+		return false
+	}
+	return s.view.Within(route.AnnouncingSince, min(timing.RejectedLSA, conf.Cluster.ConvergenceTime))
+}
+
 // routeMayBeLate decides whether a successor's route may still be on its way here.
 //
 // It may if no probe has reached the successor since it took over, or if probes from another site did and were lost within

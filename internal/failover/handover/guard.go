@@ -133,7 +133,7 @@ func (t *transition) needed(requestedAt time.Time, guarded, blocked State) {
 	missingProof := t.observe()
 	t.trackStaleRoute()
 	improved := t.trackImprovement()
-	if t.in.Election == Outranked || t.in.Own.Hides.Node != "" || t.waitsForSilentSuccessor() {
+	if t.in.Election == Outranked || t.in.Own.Hides.Node != "" || t.waitsForSilentSuccessor() || t.waitsForReturningRoute() {
 		return
 	}
 	hasNoVIPs := len(t.in.Evidence.VIPs) == 0 // A reload may have left only DNS.

@@ -135,6 +135,7 @@ var classes = []struct {
 	{"… and it has stepped down", input(func(in *Input) { in.Own.Useless = true })},
 	{"… and another backup is about to replace it", input(request, func(in *Input) { in.Evidence.Replacement.Awaited = true })},
 	{"… and the successor has just gone silent", input(func(in *Input) { in.Evidence.Successors.WentSilent = true })},
+	{"… and routers may reject the successor's returning route", input(func(in *Input) { in.Evidence.Successors.MayBeRejected = true })},
 	{"… and too many VIPs are guarded", input(func(in *Input) { in.Settings.FreeGuards = 0 })},
 	{"… and the successor's route is new", input(func(in *Input) { in.Evidence.Successors.Routes = "peer 3" })},
 	{"… and an operator asks", input(request)},

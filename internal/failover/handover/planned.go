@@ -48,6 +48,10 @@ func (t *transition) handingOver() {
 	if t.waitsForSilentSuccessor() {
 		return
 	}
+	if t.waitsForReturningRoute() {
+		t.cause = "OSPF routers may at first reject a route that returns within a minute"
+		return
+	}
 	if t.routeUnused() || t.cannotExpectProof() {
 		t.reset(Standby)
 		return

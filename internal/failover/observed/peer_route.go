@@ -15,7 +15,8 @@ import (
 type PeerRoute struct {
 	AnnouncingSince time.Time // zero unless the peer announces
 	ExportedSince   time.Time // zero unless the peer reports that a router has its route
-	WithdrawnAt     time.Time // when the peer last stopped announcing
+	WithdrawnAt     time.Time // when the peer last stopped announcing, or went out of contact
+	FlushedAt       time.Time // when the peer itself last reported a withdrawal
 	ImprovedAt      time.Time // when its route last got a better rank or takeover level
 	WasExported     bool      // A router has had the route at some time since the peer began to announce.
 
@@ -75,6 +76,9 @@ func (s *Service) trackAnnouncement(route *PeerRoute, state *cluster.ServiceStat
 	}
 	if wasAnnouncing && !announcing {
 		route.WithdrawnAt = s.view.Now
+	}
+	if wasAnnouncing && !state.Announcing {
+		route.FlushedAt = s.view.Now
 	}
 	route.rank = state.Rank
 	route.takeover = state.Takeover

@@ -14,6 +14,10 @@ const (
 	LSAInterval = 7 * time.Second
 	// DroppedLSA is how long an OSPF router may lack an LSA that it has dropped: two retransmission intervals of 5 s.
 	DroppedLSA = 10 * time.Second
+	// FlushedLSAMemory is how long FRR may remember a withdrawn route: its MaxAge delay of 60 s, and time for the flush to spread.
+	FlushedLSAMemory = 70 * time.Second
+	// RejectedLSA is how long routers at their default timers need to accept an LSA that some of them first took for an old one.
+	RejectedLSA = 20 * time.Second
 	// SPFSettle is how long a kernel route must be absent to count as lost. FRR and BIRD may remove
 	// and reinstall a route between two SPF runs, which the recommended timers keep 50 ms apart.
 	SPFSettle = 150 * time.Millisecond

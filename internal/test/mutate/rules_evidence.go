@@ -77,6 +77,7 @@ var evidenceRules = []rule{
 	{"router-stalls-for-good", "evidence/stalled_router.go", "neighbourIsNext ||", "!OFF && $"},
 
 	{"wait-for-delayed-lsa", "evidence/ospf.go", "peer.Site == successor.Site && !flushedAt", "!OFF && $"},
+	{"wait-for-rejected-lsa", "evidence/ospf.go", "!route.FlushedAt.IsZero()", "!OFF && $"},
 	{"ospf-ignores-bgp-hints", "evidence/ospf.go", "s.view.Via(model.ViaBGP)", "OFF || $"},
 	{"ospf-silent-host", "evidence/ospf.go", "return s.view.Node.Config().RouteLifetime(", "if OFF && !s.usesBGP() { return 0 }; $"},
 	{"new-route-is-no-kernel-hint", "evidence/kernel_hint.go", "!onItsWay", "(OFF || $)"},
