@@ -215,6 +215,8 @@ func TestSuccessors(t *testing.T) {
 		when("IGP: between the sites", true, remote, igp),
 		when("IGP: not within this one", false, local, igp),
 	)
+	withBIRD := together(with(viaKernel), func(w *world) { w.node.Config().Kernel.Readback.From = []string{"bird"} })
+	rejoins := func(w *world) { w.node.Peer("a2").Since = w.node.Now }
 	returnsAfter := func(pause time.Duration) step {
 		return inTurn(steady("a2"), says("a2", noRoute), wait(pause), elected("a2"))
 	}
@@ -224,6 +226,8 @@ func TestSuccessors(t *testing.T) {
 		when("rejected: accepted by now", false, with(viaKernel), returnsAfter(time.Minute), wait(timing.RejectedLSA)),
 		when("rejected: forgotten everywhere", false, with(viaKernel), returnsAfter(timing.FlushedLSAMemory)),
 		when("rejected: another node has withdrawn", false, with(viaKernel), takesOver("b1")),
+		when("rejected: BIRD remembers", false, withBIRD, returnsAfter(time.Minute)),
+		when("rejected: BIRD after a reboot", true, withBIRD, returnsAfter(time.Minute), rejoins),
 		when("rejected: BGP", false, returnsAfter(time.Minute)),
 	)
 	check(t, func(w *world) time.Duration { return max(outranked(w).Successors.LSADueAt.Sub(w.node.Now), 0) },

@@ -77,7 +77,7 @@ func (s *Service) lsaDueAt(successor *cluster.NodeView) time.Time {
 //
 // For FlushedLSAMemory (70 s), an FRR router may remember the withdrawal after the host has forgotten it. It then takes the new
 // LSA for an old one, until RejectedLSA (20 s) after the announcement. A shorter convergence_time ends that wait sooner.
-// BIRD on the host does not forget, so its LSAs are never rejected.
+// BIRD on the host forgets only when it restarts, which is assumed if the successor has been away since its withdrawal.
 //
 // Without this rule, a quick fail-back would withdraw the only route that those routers have, and their clients would fail.
 //
@@ -86,7 +86,8 @@ func (s *Service) mayBeRejected(successor *cluster.NodeView) bool {
 	conf := s.view.Node.Config()
 	route := s.facts.Peer(successor.Name)
 	hasReturned := !route.FlushedAt.IsZero() && route.AnnouncingSince.Sub(route.FlushedAt) < timing.FlushedLSAMemory
-	if !hasReturned || s.usesBGP() || conf.Kernel.IsBIRD() {
+	hostRemembers := conf.Kernel.IsBIRD() && successor.Since.Before(route.FlushedAt)
+	if !hasReturned || s.usesBGP() || hostRemembers {
 		return false
 	}
 	return s.view.Within(route.AnnouncingSince, min(timing.RejectedLSA, conf.Cluster.ConvergenceTime))
