@@ -196,7 +196,7 @@ func (l *ospfLab) powerOn() {
 // hold restarts rhid on all hosts with kernel.witness_hold, and without the lease, which would remove a dead daemon's routes.
 func (l *ospfLab) hold() {
 	l.t.Helper()
-	for host := range ospfHosts() {
+	for _, host := range []string{"lb2", "bird", "lb1"} { // The active node stops last, so that nothing is handed over.
 		l.Node(host).StopRhid(l.procs[host], 10*time.Second)
 	}
 	l.startAll("/tmp/hold.yaml", strings.Replace(l.config(), "kernel: {", "kernel: {lease: false, witness_hold: "+ospfHold.String()+", ", 1))
