@@ -87,7 +87,8 @@ func (s *Service) mayBeRejected(successor *cluster.NodeView) bool {
 	route := s.facts.Peer(successor.Name)
 	hasReturned := !route.FlushedAt.IsZero() && route.AnnouncingSince.Sub(route.FlushedAt) < timing.FlushedLSAMemory
 	hostRemembers := conf.Kernel.IsBIRD() && successor.Since.Before(route.FlushedAt)
-	if !hasReturned || s.usesBGP() || hostRemembers {
+	dependsOnOSPF := s.view.Via(model.ViaKernel) && !s.usesBGP()
+	if !hasReturned || !dependsOnOSPF || hostRemembers {
 		return false
 	}
 	return s.view.Within(route.AnnouncingSince, min(timing.RejectedLSA, conf.Cluster.ConvergenceTime))
