@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"rhid/cluster"
 	"rhid/internal/api/control"
 	"rhid/internal/audit/notify"
 	"rhid/internal/config"
@@ -298,20 +299,33 @@ func (r *Rollout) previousOf(n *node) *hostState {
 // and then active nodes follow. New nodes come last, because a node that no peer lists would announce every VIP.
 func (r *Rollout) sortSteps() {
 	roles := []role{roleRemove, roleUpdate, roleCopy, roleStart}
-	load := func(n *node) int {
-		if known := findNode(r.before, n.Node); known != nil {
-			return len(known.Announcing)
-		}
-		return 0
-	}
 	slices.SortStableFunc(r.nodes, func(a, b *node) int {
-		return cmp.Or(slices.Index(roles, a.Role)-slices.Index(roles, b.Role), load(a)-load(b))
+		return cmp.Or(slices.Index(roles, a.Role)-slices.Index(roles, b.Role), countServed(r.before, a.Node)-countServed(r.before, b.Node))
 	})
 	for i, n := range r.nodes {
 		for _, later := range r.nodes[i+1:] {
 			n.Later = append(n.Later, later.Node)
 		}
 	}
+}
+
+// countServed counts the services that a node announces, except those that it is just handing over.
+func countServed(status *control.Status, name string) int {
+	known := findNode(status, name)
+	if known == nil {
+		return 0
+	}
+	isLeaving := func(h control.Handover) bool {
+		state := cluster.Handover(h.State)
+		return h.Node == name && (state == cluster.HandoverAwaitingSuccessor || state == cluster.HandoverAwaitingProof)
+	}
+	count := len(known.Announcing)
+	for i := range status.Services {
+		if s := &status.Services[i]; slices.Contains(known.Announcing, s.Name) && slices.ContainsFunc(s.Handovers, isLeaving) {
+			count--
+		}
+	}
+	return count
 }
 
 // filesFor returns the configuration, its includes and its data files.

@@ -244,3 +244,20 @@ func TestCredentialsOfANode(t *testing.T) {
 		})
 	}
 }
+
+func TestNodeThatHandsOverIsOrderedAsAStandby(t *testing.T) {
+	for state, first := range map[string]string{"awaiting-successor": "b", "awaiting-proof": "b", "blocked": "a", "backup": "a"} {
+		web := []string{"web"}
+		r := &Rollout{
+			before: &control.Status{
+				Cluster:  &control.Cluster{Nodes: []control.Node{{Name: "a", Announcing: web}, {Name: "b", Announcing: web}}},
+				Services: []control.Service{{Name: "web", Handovers: []control.Handover{{Node: "b", State: state}}}},
+			},
+			nodes: []*node{{change: change{Node: "a", Role: roleUpdate}}, {change: change{Node: "b", Role: roleUpdate}}},
+		}
+		r.sortSteps()
+		if got := r.nodes[0].Node; got != first {
+			t.Errorf("while b is in the state %s, %s comes first, want %s", state, got, first)
+		}
+	}
+}
