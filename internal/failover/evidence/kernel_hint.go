@@ -7,6 +7,7 @@ import (
 
 	"rhid/cluster"
 	"rhid/internal/config/model"
+	"rhid/internal/failover/observed"
 	"rhid/internal/failover/timing"
 	"rhid/services"
 )
@@ -24,6 +25,16 @@ type kernelRouteHistory struct {
 	hidden       bool // The route was lost, and this node's own route has covered it since.
 	missingSince time.Time
 	revealedAt   time.Time // when this node's own route stopped covering it
+}
+
+// lacksRoute reports that the table has lost the route of some VIP, even if that does not count yet.
+func (h kernelHint) lacksRoute() bool {
+	for _, history := range h {
+		if !history.missingSince.IsZero() {
+			return true
+		}
+	}
+	return false
 }
 
 // soleAnnouncer returns the only peer that reports an exported route, or nil. It is always nil without kernel routes.
@@ -89,8 +100,21 @@ func (j judge) hintFromKernel(peer *cluster.NodeView, sole bool) services.Witnes
 // isOnlyMissingHere reports that the absence of a live peer's route from this host's table says nothing against that peer.
 func (s *Service) isOnlyMissingHere(peer *cluster.NodeView) bool {
 	lanLacksRoutes := peer.Service(s.view.Name).LANFault == cluster.RoutesLost && s.view.Node.IsRemote(peer.Name)
-	explained := s.facts.Reaches(peer.Name) || lanLacksRoutes || slices.ContainsFunc(s.view.VIPs(), s.isLostWithLANRoutes)
+	explained := s.probesStillArriveAt(peer.Name) || lanLacksRoutes || slices.ContainsFunc(s.view.VIPs(), s.isLostWithLANRoutes)
 	return peer.Liveness == cluster.Alive && explained
+}
+
+// probesStillArriveAt decides how long the answers of a peer count against the loss of its kernel route.
+//
+// They count until they are overdue, which takes as long as SPFSettle (0.15 s). If the peer's LAN may be at fault, they count until
+// the probes are lost. That is so while this host's routes change, and for a peer in another site, which needs time to report it.
+//
+// Without this rule, answers from before a failure would delay the takeover by up to 0.6 s.
+//
+// Script: route-and-probes-go-together.
+func (s *Service) probesStillArriveAt(peer string) bool {
+	lanMayBeAtFault := s.view.Node.IsRemote(peer) || slices.ContainsFunc(s.view.VIPs(), s.lanRoutesChangedLately)
+	return s.facts.AnyPath(func(p *observed.Path) bool { return slices.Contains(p.Nodes, peer) && (lanMayBeAtFault || !p.Overdue) })
 }
 
 // judgeKernelRoute decides when a VIP's missing kernel route counts as lost.
@@ -120,6 +144,9 @@ func (j judge) judgeKernelRoute(vip netip.Prefix, history *kernelRouteHistory) s
 	default:
 		if history.hidden { // The daemon needs a route calculation to install the peer's route again.
 			*history = kernelRouteHistory{seen: true, revealedAt: j.view.Now}
+		}
+		if history.seen && history.missingSince.IsZero() {
+			j.RoutesChanged()
 		}
 		j.view.TrackSince(&history.missingSince, history.seen)
 		onItsWay := j.view.Within(timing.Latest(history.revealedAt, j.facts.LastWithdrawal()), timing.IGPPropagation)
