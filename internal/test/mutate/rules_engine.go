@@ -21,6 +21,7 @@ var engineRules = []rule{
 	{"no-backup-without-quorum", "backup_routes.go", "!node.LacksQuorum()", "(OFF || $)"},
 	{"kept-route-in-partition", "route.go", "s.mustWinTie(situation.Reason)", "!OFF && $"},
 	{"blocked-boot", "rejoin.go", "!s.contact.absence.catchingUp() || routeMayRemain", "OFF || $"},
+	{"site-is-heard-node-by-node", "rejoin.go", "!s.view.Within(peer.Since, timing.Rejoin)", "OFF || $"},
 	{"router-restarts", "rejoin.go", "state.PausedInTerm > 0", "!OFF && $"},
 	{"router-stalls-with-gossip", "term.go", "a.wasAway", "(OFF || $)"},
 	{"second-announcer-hears-late", "handover.go", "s.awaitsUnusedAnnouncer(d)", "!OFF && $"},
