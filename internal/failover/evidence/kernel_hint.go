@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"rhid/cluster"
+	"rhid/internal/config"
 	"rhid/internal/config/model"
 	"rhid/internal/failover/observed"
 	"rhid/internal/failover/timing"
@@ -76,11 +77,15 @@ func (j judge) hintFromKernel(peer *cluster.NodeView, sole bool) services.Witnes
 		current.kernel = kernelHint{}
 	}
 	verdict := services.Abstains
+	awaitedAnswers := j.awaitsOverdueAnswers(peer.Name)
 	for _, vip := range j.view.VIPs() {
 		if current.kernel[vip] == nil {
 			current.kernel[vip] = new(kernelRouteHistory)
 		}
 		verdict = max(verdict, j.judgeKernelRoute(vip, current.kernel[vip]))
+	}
+	if !awaitedAnswers && j.awaitsOverdueAnswers(peer.Name) {
+		j.RoutesChanged()
 	}
 	if verdict == services.SeesRoute { // The loss of only some VIPs is left to the probes.
 		for _, history := range current.kernel {
@@ -106,15 +111,30 @@ func (s *Service) isOnlyMissingHere(peer *cluster.NodeView) bool {
 
 // probesStillArriveAt decides how long the answers of a peer count against the loss of its kernel route.
 //
-// They count until they are overdue, which takes as long as SPFSettle (0.15 s). If the peer's LAN may be at fault, they count until
-// the probes are lost. That is so while this host's routes change, and for a peer in another site, which needs time to report it.
+// They count until the probes are lost, because a new designated router interrupts both the route and the probes for a moment.
+// Point-to-point links have no such router. Within a site they count there only until they are overdue, after SPFSettle (0.15 s).
 //
-// Without this rule, answers from before a failure would delay the takeover by up to 0.6 s.
+// Without this rule, answers from before a failure would delay the takeover on such links by up to 0.6 s.
 //
-// Script: route-and-probes-go-together.
+// Scripts: route-and-probes-go-together, lan-loses-route-and-probes-briefly.
 func (s *Service) probesStillArriveAt(peer string) bool {
-	lanMayBeAtFault := s.view.Node.IsRemote(peer) || slices.ContainsFunc(s.view.VIPs(), s.lanRoutesChangedLately)
-	return s.facts.AnyPath(func(p *observed.Path) bool { return slices.Contains(p.Nodes, peer) && (lanMayBeAtFault || !p.Overdue) })
+	return s.facts.AnyPath(func(p *observed.Path) bool {
+		isOutdated := p.Overdue && s.isPointToPointNeighbour(peer)
+		return slices.Contains(p.Nodes, peer) && !isOutdated
+	})
+}
+
+// isPointToPointNeighbour reports that a peer is in this site, and that the file states point-to-point links for both nodes.
+func (s *Service) isPointToPointNeighbour(peer string) bool {
+	isPointToPoint := func(node string) bool {
+		return s.view.Node.Config().OSPFLinkOf(node).Network == config.NetworkPointToPoint
+	}
+	return !s.view.Node.IsRemote(peer) && isPointToPoint(peer) && isPointToPoint(s.view.Node.Self())
+}
+
+// awaitsOverdueAnswers reports that a peer's route is missing, and that the next probes can confirm its loss.
+func (s *Service) awaitsOverdueAnswers(peer string) bool {
+	return s.verdictOn(peer).hint.kernel.lacksRoute() && s.isPointToPointNeighbour(peer)
 }
 
 // judgeKernelRoute decides when a VIP's missing kernel route counts as lost.
@@ -144,9 +164,6 @@ func (j judge) judgeKernelRoute(vip netip.Prefix, history *kernelRouteHistory) s
 	default:
 		if history.hidden { // The daemon needs a route calculation to install the peer's route again.
 			*history = kernelRouteHistory{seen: true, revealedAt: j.view.Now}
-		}
-		if history.seen && history.missingSince.IsZero() {
-			j.RoutesChanged()
 		}
 		j.view.TrackSince(&history.missingSince, history.seen)
 		onItsWay := j.view.Within(timing.Latest(history.revealedAt, j.facts.LastWithdrawal()), timing.IGPPropagation)

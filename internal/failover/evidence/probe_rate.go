@@ -40,8 +40,7 @@ func (s *Service) anyPeerMayAnnounce() bool {
 // anyRouteIsInDoubt reports that a peer's route may have gone, or that the probes do not arrive at the elected nodes.
 func (s *Service) anyRouteIsInDoubt(plan *services.Decision) bool {
 	for peer := range s.view.Node.Peers {
-		current := &s.verdictOn(peer.Name).hint
-		hintedGone := peer.Liveness == cluster.Alive && (!current.goneSince.IsZero() || current.kernel.lacksRoute())
+		hintedGone := peer.Liveness == cluster.Alive && (!s.verdictOn(peer.Name).hint.goneSince.IsZero() || s.awaitsOverdueAnswers(peer.Name))
 		if hintedGone || s.isSilentAndUnreplaced(peer) {
 			return true
 		}

@@ -81,7 +81,9 @@ var evidenceRules = []rule{
 	{"ospf-ignores-bgp-hints", "evidence/ospf.go", "s.view.Via(model.ViaBGP)", "OFF || $"},
 	{"ospf-silent-host", "evidence/ospf.go", "return s.view.Node.Config().RouteLifetime(", "if OFF && !s.usesBGP() { return 0 }; $"},
 	{"new-route-is-no-kernel-hint", "evidence/kernel_hint.go", "!onItsWay", "(OFF || $)"},
-	{"route-and-probes-go-together", "evidence/kernel_hint.go", "!p.Overdue", "OFF || $"},
+	{"route-and-probes-go-together", "evidence/kernel_hint.go", "p.Overdue", "!OFF && $"},
+	{"lan-loses-route-and-probes-briefly", "evidence/kernel_hint.go",
+		"isPointToPoint(peer) && isPointToPoint(s.view.Node.Self())", "(OFF || $)"},
 
 	{"lone-standby-without-icmp", "evidence/lone_node.go", "!backupDrewNothing", "OFF || $"},
 	{"lone-site-cannot-back-up", "evidence/lone_node.go", "len(report.Routers) > 0", "!OFF && $"},

@@ -70,7 +70,7 @@ func newOSPFLab(t *testing.T) *ospfLab {
 func startOSPF(t *testing.T) *ospfLab {
 	t.Helper()
 	l := newOSPFLab(t)
-	l.startAll("/tmp/rhid.yaml", l.config())
+	l.startAll("/tmp/rhid.yaml", strings.Replace(l.config(), "kernel: {", "kernel: {ospf: {network: point-to-point}, ", 1))
 	l.settled()
 	return l
 }
