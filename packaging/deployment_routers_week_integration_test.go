@@ -4,7 +4,6 @@ package packaging
 
 import (
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
@@ -28,45 +27,18 @@ func isRescueByOtherSite(s bankService, node string, met experience) bool {
 	return !isSameSite(node, s.main) && len(met.outages) > 0
 }
 
-// failoverStep is a step in which a standby may have to take over. It begins as if a minute had passed since the last step.
-// FRR can otherwise reject the standby's route: see "A route that returns within a minute" in docs/how-to/ospf.md.
-func (d *deployment) failoverStep(name string, action func()) {
-	d.step(name, func() {
-		if d.network.Protocol == banklab.OSPF {
-			d.forgetFlushedLSAs()
-		}
-		action()
-	})
-}
-
-func (d *deployment) forgetFlushedLSAs() {
-	routers := append(banklab.SiteRouters(), "branch-bj", "branch-sh")
-	d.lab.WaitFor("every FRR to forget the withdrawn routes", faultWait, func() bool {
-		const listFlushed = "vtysh -c 'show ip ospf database max-age'"
-		var flushed string
-		for _, node := range d.nodes() {
-			flushed += d.must(node, banklab.ForgetCommand+"; "+listFlushed)
-		}
-		d.network.ForgetFlushedLSAs(routers...)
-		for _, router := range routers {
-			flushed += d.lab.Node(router).Must("sh", "-c", listFlushed)
-		}
-		return !strings.Contains(flushed, "Link type: 5")
-	})
-}
-
 // restartRouters stops and starts each router. In Beijing, each stop is that of OSPF's designated router,
 // and those stops are repeated with slower routers.
 func (d *deployment) restartRouters() {
 	for _, router := range []string{"tor-sh2", "tor-sh", "tor-bj2", "tor-bj"} {
-		d.failoverStep("restart "+router, func() { d.restartRouter(router, 0) })
+		d.step("restart "+router, func() { d.restartRouter(router, 0) })
 	}
 	if d.network.Protocol != banklab.OSPF {
 		return
 	}
 	for _, delay := range []time.Duration{time.Second, 4 * time.Second} {
 		for _, router := range []string{"tor-bj2", "tor-bj"} {
-			d.failoverStep(fmt.Sprintf("restart %s with routes %v late", router, delay), func() { d.restartRouter(router, delay) })
+			d.step(fmt.Sprintf("restart %s with routes %v late", router, delay), func() { d.restartRouter(router, delay) })
 		}
 	}
 }

@@ -61,10 +61,10 @@ func (d *deployment) runWeek() {
 	d.step("renew the certificate and the gossip key", d.renewKeys)
 	d.step("renew the routers' password", d.renewPassword)
 
-	d.failoverStep("a proxy dies", d.killProxy)
+	d.step("a proxy dies", d.killProxy)
 	d.step("a server dies", d.loseServer)
 	d.step("a standby's firewall loses a port", d.blockStandby)
-	d.failoverStep("a host dies", d.loseHost)
+	d.step("a host dies", d.loseHost)
 
 	// That step had the last job. Everything now comes back with what was saved.
 	for _, node := range d.nodes() {
@@ -72,10 +72,10 @@ func (d *deployment) runWeek() {
 	}
 	d.restartRouters()
 
-	d.failoverStep("the gateway loses its power", d.powerGatewayOff)
-	d.failoverStep("the gateway loses its routes", d.stopGatewaysRouting)
+	d.step("the gateway loses its power", d.powerGatewayOff)
+	d.step("the gateway loses its routes", d.stopGatewaysRouting)
 	d.step("an old appliance announces a VIP", d.announceFromAppliance)
-	d.failoverStep("a site is lost and returns", d.loseSite)
+	d.step("a site is lost and returns", d.loseSite)
 	d.step("an outage, and a second outage", d.closePortsEverywhere)
 	d.step("the acceptance run", d.runAcceptance)
 }

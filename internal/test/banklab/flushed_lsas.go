@@ -8,13 +8,12 @@ import "time"
 // RejectedLSAWait is the manual's longest wait for a route that a router has rejected: two retransmissions of up to 10 s.
 const RejectedLSAWait = 20 * time.Second
 
-// ForgetCommand is a shell command that has FRR's timer for flushed LSAs expire now.
-const ForgetCommand = `for delay in 0 60; do vtysh -c configure -c 'router ospf' -c "ospf maxage-delay $delay"; done`
-
-// ForgetFlushedLSAs runs ForgetCommand on these machines.
+// ForgetFlushedLSAs has FRR's timer for flushed LSAs expire now on these machines.
 func (n *Network) ForgetFlushedLSAs(machines ...string) {
 	n.tb.Helper()
-	for _, name := range machines {
-		n.Node(name).Must("sh", "-ec", ForgetCommand)
+	for _, command := range []string{"ospf maxage-delay 0", "ospf maxage-delay 60"} {
+		for _, name := range machines {
+			n.Node(name).Must("vtysh", "-c", "configure", "-c", "router ospf", "-c", command)
+		}
 	}
 }
