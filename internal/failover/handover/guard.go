@@ -122,7 +122,7 @@ func (t *transition) isLostAtDependent(v VIP) bool {
 //
 // The route goes when the proof has lasted for drain_time (2 s). Without proof, another guarded withdrawal is made only at
 // an operator's request, or when the successors have improved and their routes have had convergence_time (35 s) to spread.
-// No timer repeats it.
+// No timer repeats it, except once after a fault of the IGP; see repeatsEarlyTest.
 //
 // The argument requestedAt is the time of the operator's last command that concerns this route.
 //
@@ -145,7 +145,7 @@ func (t *transition) needed(requestedAt time.Time, guarded, blocked State) {
 		return
 	}
 	requested := requestedAt.After(t.testedAt)
-	if requested || (improved && t.clock.Elapsed(t.convergedAt(), 0)) {
+	if requested || (improved && t.clock.Elapsed(t.convergedAt(), 0)) || t.repeatsEarlyTest() {
 		t.tryWithdrawal(guarded, blocked, requested)
 	}
 }

@@ -128,6 +128,7 @@ type Successors struct {
 	OverIGP     bool      // an IGP carries their routes here, so no advertisement interval applies
 	SameAS      bool      // their routers are in the AS of this node's, which then compare the MEDs
 	LSADueAt    time.Time // a router that has just flushed an LSA may delay theirs until then
+	ReturnedAt  time.Time // when the routed path to a successor last came back
 
 	MayBeRejected bool // a successor's OSPF route has returned so soon that some routers may not accept it yet
 }

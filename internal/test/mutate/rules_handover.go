@@ -7,6 +7,7 @@ var handoverRules = []rule{
 	{"guard-undone-for-peer", "handover/guard.go", "slices.Contains(v.LostAt, peer)", "!OFF && $"},
 	{"unverified-handover-hold", "handover/guard.go", "t.in.Settings.HoldUnverified", "!OFF && $"},
 	{"failed-guard-not-repeated", "handover/guard.go", "t.successors.Routes != t.neededWith.Routes", "OFF || $"},
+	{"router-rejoins-during-guard", "handover/ospf.go", "successors.OverIGP &&", "!OFF && $"},
 	{"cut-off-is-no-target", "fitness/cut_off.go", `in.Network.CutOff != "" {`, "!OFF && $"},
 	{"failed-hold-bounded", "handover/failing.go", "t.in.Own.Fitness <= services.Out", "!OFF && $"},
 	{"handover-without-probes", "handover/planned.go", "len(t.in.Evidence.verifiable()) == 0", "!OFF && $"},
