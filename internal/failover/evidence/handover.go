@@ -131,6 +131,7 @@ func (s *Service) describeSuccessors(successors []*cluster.NodeView) handover.Su
 		out.LSADueAt = timing.Latest(out.LSADueAt, s.lsaDueAt(peer))
 		out.ReturnedAt = timing.Latest(out.ReturnedAt, probes.UplinkRecoveredAt)
 		out.MayBeRejected = out.MayBeRejected || s.mayBeRejected(peer)
+		out.NeedFillIn = out.NeedFillIn || s.MayFillInFor(peer)
 	}
 	return out
 }

@@ -1,6 +1,7 @@
 package evidence
 
 import (
+	"cmp"
 	"net/netip"
 	"slices"
 	"time"
@@ -85,13 +86,27 @@ func (s *Service) lsaDueAt(successor *cluster.NodeView) time.Time {
 func (s *Service) mayBeRejected(successor *cluster.NodeView) bool {
 	conf := s.view.Node.Config()
 	route := s.facts.Peer(successor.Name)
-	hasReturned := !route.FlushedAt.IsZero() && route.AnnouncingSince.Sub(route.FlushedAt) < timing.FlushedLSAMemory
+	announcedAt := cmp.Or(route.AnnouncingSince, s.view.Now) // An unheard successor may have announced just now.
+	hasReturned := !route.FlushedAt.IsZero() && announcedAt.Sub(route.FlushedAt) < timing.FlushedLSAMemory
 	hostRemembers := conf.Kernel.IsBIRD() && successor.Since.Before(route.FlushedAt)
 	dependsOnOSPF := s.view.Via(model.ViaKernel) && !s.usesBGP()
 	if !hasReturned || !dependsOnOSPF || hostRemembers {
 		return false
 	}
-	return s.view.Within(route.AnnouncingSince, min(timing.RejectedLSA, conf.Cluster.ConvergenceTime))
+	return s.view.Within(announcedAt, min(timing.RejectedLSA, conf.Cluster.ConvergenceTime))
+}
+
+// MayFillInFor decides whether a node whose LAN has lost its OSPF routes keeps its route beside that of a successor in another site.
+//
+// It keeps the route while routers may be rejecting the successor's. The route draws no client as long as the LAN has no routes, and
+// serves those routers afterwards.
+//
+// Without this rule, clients would have a second outage if the LAN returned, and one of its hosts rejected the successor's route.
+//
+// Scripts: lan-returns-beside-rejected-lsa, lan-returns-beside-rejected-lsa-unheard.
+func (s *Service) MayFillInFor(successor *cluster.NodeView) bool {
+	lostLANRoutes := func(vip netip.Prefix) bool { return s.routeGap(vip).Lasts() || s.lanRoutesChangedLately(vip) }
+	return slices.ContainsFunc(s.view.VIPs(), lostLANRoutes) && s.mayBeRejected(successor)
 }
 
 // routeMayBeLate decides whether a successor's route may still be on its way here.

@@ -151,13 +151,14 @@ func (t *transition) routeUnused() bool {
 }
 
 // routeIsDead reports that this node cannot export its route, that no router has it, and that no path probe arrives by it.
+// A route that may have to fill in for the successor's is only dormant.
 func (t *transition) routeIsDead() bool {
 	own := &t.in.Own
 	cannotExport := own.Fitness == services.Stuck && own.Reason.Code != services.CodeCutOff
 	if t.State.IsBackup() { // a backup is announced in spite of suspicions
 		cannotExport = own.Reason.Code == services.CodeNoRouter
 	}
-	return cannotExport && !own.InRouters && !t.in.Evidence.drawsTraffic()
+	return cannotExport && !own.InRouters && !t.in.Evidence.drawsTraffic() && !t.in.Evidence.Successors.NeedFillIn
 }
 
 // convergedAt returns when the successors' routes must have spread, so that waiting longer for proof is pointless.

@@ -78,6 +78,9 @@ var evidenceRules = []rule{
 
 	{"wait-for-delayed-lsa", "evidence/ospf.go", "peer.Site == successor.Site && !flushedAt", "!OFF && $"},
 	{"wait-for-rejected-lsa", "evidence/ospf.go", "!route.FlushedAt.IsZero()", "!OFF && $"},
+	{"lan-returns-beside-rejected-lsa", "evidence/ospf.go", "slices.ContainsFunc(s.view.VIPs(), lostLANRoutes)", "!OFF && $"},
+	{"lan-returns-beside-rejected-lsa-unheard", "evidence/ospf.go", "!route.FlushedAt.IsZero() &&",
+		"(!OFF || !route.AnnouncingSince.IsZero()) && $"},
 	{"ospf-ignores-bgp-hints", "evidence/ospf.go", "s.view.Via(model.ViaBGP)", "OFF || $"},
 	{"ospf-silent-host", "evidence/ospf.go", "return s.view.Node.Config().RouteLifetime(", "if OFF && !s.usesBGP() { return 0 }; $"},
 	{"new-route-is-no-kernel-hint", "evidence/kernel_hint.go", "!onItsWay", "(OFF || $)"},

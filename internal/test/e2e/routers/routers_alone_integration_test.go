@@ -59,6 +59,42 @@ func TestDesignatedRouterStops(t *testing.T) {
 	}
 }
 
+// The other site takes over with a route that it has withdrawn just before. A host of the LAN still remembers that, and rejects the
+// route as soon as the LAN returns. The clients must have no second outage.
+func TestLANReturnsBesideRejectedRoute(t *testing.T) {
+	const (
+		designatedRouter = "tor-bj2"
+		lanGap           = 5 * time.Second
+		shortestOutage   = 500 * time.Millisecond
+	)
+	n := start(t, banklab.Deployment{Protocol: banklab.OSPF, ManagementGossip: true})
+	n.Node("lb-bj-1").Rhid("switch", "atm", "--to", "lb-sh-1")
+	n.ForgetFlushedLSAs(banklab.Nodes()...)
+	n.Node("lb-bj-1").Rhid("switch", "atm", "--auto")
+	n.AwaitServicesAtHome()
+	n.AwaitSettledOSPF(designatedRouter)
+	n.ForgetFlushedLSAs(append(banklab.SiteRouters(), "branch-bj", "branch-sh", "lb-sh-1", "lb-sh-2")...)
+
+	branches := watchBranches(n)
+	n.StopRouter(designatedRouter, lanGap)
+	branches.awaitServer(n, "lb-sh-1")
+	time.Sleep(banklab.RejectedLSAWait)
+	for _, b := range branches {
+		b.connections.Stop()
+		b.terminals.Stop()
+		outages := 0
+		for _, period := range labcluster.Periods(b.connections.Attempts()) {
+			t.Logf("%s was served by %q for %v", b.name, period.Server, period.Length().Round(100*time.Millisecond))
+			if period.IsOutage() && period.Length() >= shortestOutage {
+				outages++
+			}
+		}
+		if outages != 1 {
+			t.Errorf("%s has had %d outages, want 1", b.name, outages)
+		}
+	}
+}
+
 func start(t *testing.T, d banklab.Deployment) *banklab.Network {
 	t.Helper()
 	d.NoMonitor = true
