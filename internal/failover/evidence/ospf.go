@@ -86,7 +86,7 @@ func (s *Service) lsaDueAt(successor *cluster.NodeView) time.Time {
 func (s *Service) mayBeRejected(successor *cluster.NodeView) bool {
 	conf := s.view.Node.Config()
 	route := s.facts.Peer(successor.Name)
-	announcedAt := cmp.Or(route.AnnouncingSince, s.view.Now) // An unheard successor may have announced just now.
+	announcedAt := cmp.Or(route.AnnouncingSince, successor.Since) // An unheard successor takes over soon after it has lost contact.
 	hasReturned := !route.FlushedAt.IsZero() && announcedAt.Sub(route.FlushedAt) < timing.FlushedLSAMemory
 	hostRemembers := conf.Kernel.IsBIRD() && successor.Since.Before(route.FlushedAt)
 	dependsOnOSPF := s.view.Via(model.ViaKernel) && !s.usesBGP()
@@ -98,15 +98,20 @@ func (s *Service) mayBeRejected(successor *cluster.NodeView) bool {
 
 // MayFillInFor decides whether a node whose LAN has lost its OSPF routes keeps its route beside that of a successor in another site.
 //
-// It keeps the route while routers may be rejecting the successor's. The route draws no client as long as the LAN has no routes, and
-// serves those routers afterwards.
+// As long as the LAN has no routes, this route draws no client, and stays while routers may be rejecting the successor's.
+// Once the LAN has them again, the route serves, and stays for LSAInterval (7 s), in which its routers may still lack the successor's.
+// The ordinary handover then withdraws it.
 //
-// Without this rule, clients would have a second outage if the LAN returned, and one of its hosts rejected the successor's route.
+// Without this rule, clients would have a second outage just after the LAN has returned.
 //
-// Scripts: lan-returns-beside-rejected-lsa, lan-returns-beside-rejected-lsa-unheard.
+// Scripts: lan-returns-beside-rejected-lsa, lan-returns-beside-rejected-lsa-unheard, lan-returns-without-successors-route.
 func (s *Service) MayFillInFor(successor *cluster.NodeView) bool {
-	lostLANRoutes := func(vip netip.Prefix) bool { return s.routeGap(vip).Lasts() || s.lanRoutesChangedLately(vip) }
-	return slices.ContainsFunc(s.view.VIPs(), lostLANRoutes) && s.mayBeRejected(successor)
+	return slices.ContainsFunc(s.view.VIPs(), func(vip netip.Prefix) bool {
+		if s.routeGap(vip).Lasts() {
+			return s.mayBeRejected(successor)
+		}
+		return s.lanRoutesChangedLately(vip)
+	})
 }
 
 // routeMayBeLate decides whether a successor's route may still be on its way here.

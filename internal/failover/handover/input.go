@@ -131,7 +131,7 @@ type Successors struct {
 	ReturnedAt  time.Time // when the routed path to a successor last came back
 
 	MayBeRejected bool // a successor's OSPF route has returned so soon that some routers may not accept it yet
-	NeedFillIn    bool // that is so, and the routers will use this node's route again when its LAN has recovered
+	NeedFillIn    bool // this node's LAN is recovering, and some routers may then have only its route
 }
 
 // Fingerprint is what the success of a guarded withdrawal depends on.

@@ -78,7 +78,8 @@ var evidenceRules = []rule{
 
 	{"wait-for-delayed-lsa", "evidence/ospf.go", "peer.Site == successor.Site && !flushedAt", "!OFF && $"},
 	{"wait-for-rejected-lsa", "evidence/ospf.go", "!route.FlushedAt.IsZero()", "!OFF && $"},
-	{"lan-returns-beside-rejected-lsa", "evidence/ospf.go", "slices.ContainsFunc(s.view.VIPs(), lostLANRoutes)", "!OFF && $"},
+	{"lan-returns-beside-rejected-lsa", "evidence/ospf.go", "return s.mayBeRejected(successor)", "if OFF { return false }; $"},
+	{"lan-returns-without-successors-route", "evidence/ospf.go", "s.lanRoutesChangedLately(vip)", "!OFF && $"},
 	{"lan-returns-beside-rejected-lsa-unheard", "evidence/ospf.go", "!route.FlushedAt.IsZero() &&",
 		"(!OFF || !route.AnnouncingSince.IsZero()) && $"},
 	{"ospf-ignores-bgp-hints", "evidence/ospf.go", "s.view.Via(model.ViaBGP)", "OFF || $"},
