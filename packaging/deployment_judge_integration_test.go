@@ -103,7 +103,7 @@ func (d *deployment) judge() {
 		d.t.Errorf("a person had to act: %t; but the pages were %q", d.expected.needsPerson, pages)
 	}
 	if d.t.Failed() {
-		d.t.Log(d.hosts["lb-sh-1"].ask(fmt.Sprintf("rhid audit show -o wide --since %.0fs | cut -c1-260 | tail -n 250",
+		d.t.Log(d.hosts["lb-sh-1"].ask(fmt.Sprintf("rhid audit show -o wide --since %.0fs | cut -c1-260 | tail -n 500",
 			min(time.Since(window.from), time.Since(d.began)).Seconds())))
 	}
 }

@@ -16,12 +16,19 @@ import (
 // gapTolerance allows for the pace of the two clients that are compared, and for a router that installs one route after another.
 const gapTolerance = 3 * connectionPace
 
+// externalRouteLag is how long FRR goes on using the routes of a host that it has already lost. A fixed route always gets that
+// grace. A VIP may not, because FRR recalculates a prefix every 10 s for as long as it remembers any node's withdrawal of it.
+const externalRouteLag = time.Second
+
 // networkGaps are the times in which a route that never moves did not lead to one host, by the machine that tried it.
 type networkGaps map[string][]period
 
 // covers reports that the network alone has made a machine wait for all of that time.
 func (g networkGaps) covers(machine string, wait period) bool {
-	return slices.ContainsFunc(g[machine], func(gap period) bool { return gap.widened(gapTolerance).includes(wait) })
+	return slices.ContainsFunc(g[machine], func(gap period) bool {
+		hostIsLost := period{gap.from.Add(-externalRouteLag), gap.to}
+		return hostIsLost.widened(gapTolerance).includes(wait)
+	})
 }
 
 // span returns the time from the first gap at any machine until the end of the last. It is zero if there was none.
