@@ -128,6 +128,7 @@ func (s *Service) describeSuccessors(successors []*cluster.NodeView) handover.Su
 		out.MayBeLate = out.MayBeLate || (!hidden && s.routeMayBeLate(peer.Name))
 		out.OverIGP = out.OverIGP || (s.view.Node.IsRemote(peer.Name) && s.net.InterSiteIGP())
 		out.SameAS = out.SameAS || (s.usesBGP() && s.view.Node.Config().RoutersShareAS(s.self(), peer.Name))
+		out.InOtherArea = out.InOtherArea || s.isInOtherArea(peer.Name)
 		out.LSADueAt = timing.Latest(out.LSADueAt, s.lsaDueAt(peer))
 		out.ReturnedAt = timing.Latest(out.ReturnedAt, probes.UplinkRecoveredAt)
 		out.MayBeRejected = out.MayBeRejected || s.mayBeRejected(peer)

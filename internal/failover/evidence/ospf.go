@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"rhid/cluster"
+	"rhid/internal/config"
 	"rhid/internal/config/model"
 	"rhid/internal/failover/timing"
 )
@@ -51,6 +52,17 @@ func (s *Service) aboutToBeConfirmed(vip netip.Prefix) bool {
 		return false
 	}
 	return s.view.Elapsed(s.lossVerdicts[vip].unexplainedSince, wait)
+}
+
+// isInOtherArea reports that the file puts this node into an OSPF area other than the backbone, and a peer outside that area.
+// The area's routers then prefer this node's route to the peer's at any cost (RFC 2328, 16.4.1).
+func (s *Service) isInOtherArea(peer string) bool {
+	areaOf := func(node string) netip.Addr {
+		area, _ := config.ParseArea(cmp.Or(s.view.Node.Config().OSPFLinkOf(node).Area, "0")) // The file has been validated.
+		return area
+	}
+	own := areaOf(s.self())
+	return !s.usesBGP() && !own.IsUnspecified() && own != areaOf(peer)
 }
 
 // lsaDueAt decides when a successor's LSA must be out.

@@ -47,6 +47,9 @@ func (t *transition) standby() {
 func (t *transition) becomeBackup(state State, cause string) {
 	successors := &t.in.Evidence.Successors
 	t.neededWith = Fingerprint{Routes: successors.Routes, Accepted: successors.Accepted && !successors.MayBeLate}
+	if state == Backup {
+		t.routeLostAt = t.clock.Now
+	}
 	t.block(state, cause)
 }
 

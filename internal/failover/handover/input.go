@@ -127,6 +127,7 @@ type Successors struct {
 	MayBeLate   bool      // a successor's route is new, and may just be slow to get here
 	OverIGP     bool      // an IGP carries their routes here, so no advertisement interval applies
 	SameAS      bool      // their routers are in the AS of this node's, which then compare the MEDs
+	InOtherArea bool      // a successor is outside this node's OSPF area, whose routers prefer this node at any rank
 	LSADueAt    time.Time // a router that has just flushed an LSA may delay theirs until then
 	ReturnedAt  time.Time // when the routed path to a successor last came back
 

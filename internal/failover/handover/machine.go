@@ -71,6 +71,7 @@ type Machine struct {
 	successors        Fingerprint  // the successors at the last evaluation
 	successorsSince   time.Time    // since when that fingerprint is unchanged
 	backupNeededSince time.Time    // since when this standby has had a reason to announce a backup route
+	routeLostAt       time.Time    // when a backup route began for a VIP that used to be answered
 	backupVIP         netip.Prefix // the VIP whose loss started the backup route
 
 	// What the node has concluded.

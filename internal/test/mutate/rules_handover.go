@@ -8,6 +8,7 @@ var handoverRules = []rule{
 	{"unverified-handover-hold", "handover/guard.go", "t.in.Settings.HoldUnverified", "!OFF && $"},
 	{"failed-guard-not-repeated", "handover/guard.go", "t.successors.Routes != t.neededWith.Routes", "OFF || $"},
 	{"router-rejoins-during-guard", "handover/ospf.go", "successors.OverIGP &&", "!OFF && $"},
+	{"backup-outlasts-ospf-gap", "handover/backup.go", "state == Backup {", "!OFF && $"},
 	{"cut-off-is-no-target", "fitness/cut_off.go", `in.Network.CutOff != "" {`, "!OFF && $"},
 	{"failed-hold-bounded", "handover/failing.go", "t.in.Own.Fitness <= services.Out", "!OFF && $"},
 	{"handover-without-probes", "handover/planned.go", "len(t.in.Evidence.verifiable()) == 0", "!OFF && $"},

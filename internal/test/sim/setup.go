@@ -27,6 +27,7 @@ type setup struct {
 	Group         string // makes all services one group
 	Ports         int    // how many of the clients' ports the services list for service probes
 	Family        family
+	AreaPerSite   bool // the file states an OSPF area for each site
 	TwoRouters    bool // each host has a session with both routers of its site, which forward as one
 	BFD           bool
 	StandbyProbes bool // also with Init, so that the other worlds show the failover rules alone
@@ -150,7 +151,11 @@ func (s setup) plainConfiguration() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "cluster: {insecure: true, %s}\nbgp: {asn: 65010, port: -1}\nsites:\n", cmp.Or(s.Cluster, "name: rhid"))
 	for _, site := range s.sites() {
-		fmt.Fprintf(&b, "  - {name: %s, routers: [%s], %s}\n", site, s.routersOf(site), cmp.Or(s.Site, "min_neighbours: 1"))
+		keys := cmp.Or(s.Site, "min_neighbours: 1")
+		if s.AreaPerSite {
+			keys += fmt.Sprintf(", ospf: {area: %d}", site[0])
+		}
+		fmt.Fprintf(&b, "  - {name: %s, routers: [%s], %s}\n", site, s.routersOf(site), keys)
 	}
 	if s.Kernel != "" {
 		fmt.Fprintf(&b, "kernel: {%s}\n", s.Kernel)
