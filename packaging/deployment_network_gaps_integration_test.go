@@ -17,7 +17,7 @@ import (
 const gapTolerance = 3 * connectionPace
 
 // externalRouteLag is how long FRR goes on using the routes of a host that it has already lost. A fixed route always gets that
-// grace. A VIP may not, because FRR recalculates a prefix every 10 s for as long as it remembers any node's withdrawal of it.
+// grace. A VIP may not, because FRR recalculates a prefix every 30 s for as long as it remembers any node's withdrawal of it.
 const externalRouteLag = time.Second
 
 // networkGaps are the times in which a route that never moves did not lead to one host, by the machine that tried it.
