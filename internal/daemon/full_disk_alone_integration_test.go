@@ -16,6 +16,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"rhid/checks"
 	"rhid/internal/api/control"
 	"rhid/internal/audit/journal"
 )
@@ -105,22 +106,18 @@ func (f *fleet) alarmed(node, code string) {
 	})
 }
 
-// failed returns when a check of the node last went down.
-func (f *fleet) failed(node string) (at time.Time) {
+// failed returns when the node's only check went down. It reads the check's state, because a node withdraws its route
+// before it records the event.
+func (f *fleet) failed(node string) time.Time {
 	f.t.Helper()
-	evs, err := f.nodes[node].client.Events(f.t.Context(), 0, 0)
+	states, err := f.nodes[node].client.Checks(f.t.Context(), "", "")
 	if err != nil {
 		f.t.Fatal(err)
 	}
-	for _, e := range evs {
-		if e.Kind == "check" && e.What == "down" {
-			at = e.Time
-		}
+	if len(states) != 1 || states[0].State != checks.Down {
+		f.t.Fatalf("%s has withdrawn, but its checks are %+v", node, states)
 	}
-	if at.IsZero() {
-		f.t.Fatal("the failed check is no longer among the events")
-	}
-	return at
+	return states[0].Since
 }
 
 // complete verifies that a journal is intact, has the final event, and has each flood event either stored or counted as lost.
