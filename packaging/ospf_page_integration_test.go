@@ -41,6 +41,9 @@ type wanLine struct {
 	Cost         int
 }
 
+// Passive is true at one end of each line. Two FRR routers that connect at the same moment can leave their BGP session stuck.
+func (l wanLine) Passive() bool { return strings.HasSuffix(l.Peer, ".1") }
+
 // Protocols returns the words that begin FRR's interface commands for OSPFv2 and OSPFv3.
 func (wanRouter) Protocols() []string { return []string{"ip ospf", "ipv6 ospf6"} }
 

@@ -62,16 +62,17 @@ router bgp %d
  neighbor %[2]s timers connect 1
  neighbor %[2]s bfd
 `
-	load := func(router *lab.Node, address string, asn int, otherRouter string) {
+	load := func(router *lab.Node, address, peering string) {
 		text := s.lb1.Must("cat", "/tmp/router-"+address+".conf")
 		if !strings.Contains(text, "Add by hand: BFD on each BGP session with another site's router") {
 			s.t.Fatalf("the text for %s does not ask for BFD between the sites:\n%s", router.Name, text)
 		}
-		router.WriteFile("/tmp/router.conf", text+fmt.Sprintf(directPeering, asn, otherRouter))
+		router.WriteFile("/tmp/router.conf", text+peering)
 		router.Must("vtysh", "-f", "/tmp/router.conf")
 	}
-	load(s.router, "10.1.0.1", 65000, "10.0.0.2")
-	load(s.routerB, "10.2.0.1", 65100, "10.0.0.1")
+	// One end is passive, because two FRR routers that connect at the same moment can leave their session stuck.
+	load(s.routerB, "10.2.0.1", fmt.Sprintf(directPeering, 65100, "10.0.0.1")+" neighbor 10.0.0.1 passive\n")
+	load(s.router, "10.1.0.1", fmt.Sprintf(directPeering, 65000, "10.0.0.2"))
 	s.WaitFor("the session between the sites", patience, func() bool { return s.router.BGPUp("10.0.0.2") })
 }
 

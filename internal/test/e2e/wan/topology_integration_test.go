@@ -149,6 +149,10 @@ func (p port) Uplink() bool { return p.end == 0 }
 
 func (p port) Internal() bool { return p.owner.ASN() == p.Peer.ASN() }
 
+// Passive reports whether this end leaves it to the other router to open the BGP session. If two FRR routers connect at
+// the same moment, one of them can stay in OpenSent and refuse every further attempt.
+func (p port) Passive() bool { return !p.Uplink() && p.Peer.IsRouter() && p.Peer.Daemon() == frr }
+
 func (p port) Interface() string { return fmt.Sprint("eth", p.Link) }
 
 func (p port) Local(family int) string { return p.address(family, p.end) }
