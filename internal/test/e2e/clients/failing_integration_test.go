@@ -180,7 +180,16 @@ func TestDrainBehindSYNProxyToNodeWithoutListenerFails(t *testing.T) {
 	t.Logf("the drain failed after %v: %v", time.Since(began).Round(10*time.Millisecond), err)
 	p.awaitServed(prober, p.lb1, time.Now())
 	t.Logf("outage of %v", failedFor(prober).Round(10*time.Millisecond))
-	if len(p.routeHistory()) > 1 {
-		p.wantRouteHistory("lb-1", planned("lb-2"), "lb-1")
+
+	// The move ends as soon as lb-2 notices that it has no listener, which may be before lb-1 has lowered its route.
+	stages := [][]string{
+		{"lb-1"},
+		{"lb-1", "lb-1+lb-2", "lb-1"},
+		{"lb-1", "lb-1+lb-2", "lb-2", "lb-1"},
+		{"lb-1", "lb-2", "lb-1"},
+	}
+	got := p.routeHistory()
+	if !slices.ContainsFunc(stages, func(stage []string) bool { return slices.Equal(got, stage) }) {
+		t.Errorf("the route led to %q, want one of %q", got, stages)
 	}
 }
