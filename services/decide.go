@@ -164,7 +164,7 @@ func (d *decider) electActiveNodes(s Service, group []Candidate, served bool) in
 			if ranks.hasRoomFor(c) && c.Fitness >= leastFitness && !outranked {
 				ranks.elect(c)
 			} else {
-				c.explainDefeat(&group[0], ranks.describe(group[:i]))
+				c.explainDefeat(&group[0], describeWinners(group[:i]))
 			}
 		}
 		c.Returns = !c.Chosen && d.willFailBack(*c, group[:i])

@@ -1,5 +1,7 @@
 package services
 
+import "strings"
+
 // ranking assigns the ranks of one election group, best candidate first.
 //
 // A node that retries after a handover timeout will probably fail again. Until a router has received its route, it takes
@@ -28,17 +30,36 @@ func (r *ranking) elect(c *Candidate) {
 	}
 }
 
-// describe tells a node that was not elected which of the better candidates were.
-func (r *ranking) describe(better []Candidate) string {
-	elected := names(better, func(c Candidate) bool { return c.Chosen })
-	switch r.elected {
-	case 0:
-		return "no node is active"
-	case 1:
-		return elected + " is active"
-	default:
-		return elected + " are active"
+// describeWinners tells a node that was not elected which of the better candidates were. A winner is called active only if
+// it announces: it may still be waiting to take over, or may see the cluster differently and not have elected itself.
+func describeWinners(better []Candidate) string {
+	var active, waiting []string
+	for _, c := range better {
+		switch {
+		case c.Chosen && c.Holds:
+			active = append(active, c.Node)
+		case c.Chosen:
+			waiting = append(waiting, c.Node)
+		}
 	}
+	switch {
+	case len(active) > 0 && len(waiting) > 0:
+		return describeAs(active, "active") + ", and " + describeAs(waiting, "elected")
+	case len(active) > 0:
+		return describeAs(active, "active")
+	case len(waiting) > 0:
+		return describeAs(waiting, "elected")
+	default:
+		return "no node is elected"
+	}
+}
+
+// describeAs returns a clause such as "a1 is active" or "a1, a2 are active".
+func describeAs(nodes []string, state string) string {
+	if len(nodes) == 1 {
+		return nodes[0] + " is " + state
+	}
+	return strings.Join(nodes, ", ") + " are " + state
 }
 
 // retries reports that the node is trying again after a handover timeout. That excludes a last resort and the nodes of a

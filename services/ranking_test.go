@@ -38,3 +38,22 @@ func TestSteadyStateAssumesThatARetrySucceeds(t *testing.T) {
 		t.Errorf("active nodes: %s, want a1", got)
 	}
 }
+
+func TestOnlyAnAnnouncerIsCalledActive(t *testing.T) {
+	two := func(_ *Inputs, s *Service) { s.Announcers = 2 }
+	for name, tt := range map[string]rule{
+		"the winner announces":        {nodes: "a1=r+ a2=r b1=r", want: "a1 is active"},
+		"the active node is lost":     {nodes: "a1=r+! a2=r b1=r", want: "a2 is elected"},
+		"silent, but its route stays": {nodes: "a1=r+!? a2=r b1=r", want: "a1 is active"},
+		"before a fail-back":          {nodes: "a1=r a2=r+ b1=r", want: "a1 is elected"},
+		"as background":               {nodes: "a1=d a2=r b1=t", want: "said so; a2 is elected"},
+		"two announce":                {nodes: "a1=r+ a2=r+ b1=r", set: with(two), want: "a1, a2 are active"},
+		"one of two announces":        {nodes: "a1=r a2=r+ b1=r", set: with(two), want: "a2 is active, and a1 is elected"},
+		"neither announces":           {nodes: "a1=r a2=r b1=r", set: with(two), want: "a1, a2 are elected"},
+	} {
+		tt.self = "b1"
+		if got := tt.decide().Reason.Evidence; got != tt.want {
+			t.Errorf("%s: got %q, want %q", name, got, tt.want)
+		}
+	}
+}
