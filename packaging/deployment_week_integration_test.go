@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"rhid/internal/test/lab"
 )
@@ -105,9 +104,6 @@ func (d *deployment) withRouterUpdates(steps, site string) string {
 }
 
 func (d *deployment) upgrade() {
-	if slices.Contains(d.variant, "BGP") { // A node of 0.7.0 lowers its route at both routers at once, which loop for a moment.
-		d.expected.networkWait = 300 * time.Millisecond
-	}
 	d.follow(d.job("Upgrade"))
 	for _, node := range d.nodes() {
 		if version := d.hosts[node].status().Version; !strings.Contains(version, testVersion) {

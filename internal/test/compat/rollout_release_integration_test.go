@@ -8,6 +8,10 @@ import (
 	"rhid/internal/test/lab"
 )
 
+func TestRolloutWithV07Release(t *testing.T) {
+	testRolloutWithRelease(t, lab.V07Release)
+}
+
 func TestRolloutWithV06Release(t *testing.T) {
 	testRolloutWithRelease(t, lab.V06Release)
 }

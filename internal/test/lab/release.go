@@ -10,8 +10,10 @@ import (
 
 // The released commits that tests run. scripts/build-release.sh reads these lines.
 const (
-	// LatestRelease is the release that this tree must run side by side with: version 0.7.0.
-	LatestRelease = "b26295de"
+	// LatestRelease is the release that this tree must run side by side with: version 0.8.0.
+	LatestRelease = "1e3029af"
+	// V07Release is version 0.7.0. It reports no outages, and refuses the keys that state the OSPF link.
+	V07Release = "b26295de"
 	// V06Release is version 0.6.0. It makes every OSPF link point-to-point, and has no scheduled drills.
 	V06Release = "7e878be1"
 	// V05Release is version 0.5.0. It has no standby probes, and does not recover its journal from a peer.

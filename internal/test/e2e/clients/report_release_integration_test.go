@@ -8,6 +8,11 @@ import (
 	"rhid/internal/test/lab"
 )
 
+func TestReportAcrossV07Release(t *testing.T) {
+	t.Parallel()
+	testReportAcrossRelease(t, lab.V07Release)
+}
+
 func TestReportAcrossV06Release(t *testing.T) {
 	t.Parallel()
 	testReportAcrossRelease(t, lab.V06Release)

@@ -27,6 +27,7 @@ func TestTextsWorkWithTheRelease(t *testing.T) {
 		{"bgp", ""},
 		{"ospf-frr", "frr"},
 		{"ospf-bird", "bird"},
+		{"ospf-nssa", "frr"},
 		{"ospf-defaults-frr", "frr"},
 		{"ospf-defaults-bird", "bird"},
 	} {

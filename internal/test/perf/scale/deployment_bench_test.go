@@ -96,8 +96,7 @@ func startDeployments(t *testing.T, protocol banklab.Protocol, binaries [2]strin
 	return pair
 }
 
-// adaptFile removes the description of the OSPF link from rhid.yaml, because 0.7.0 refuses those keys.
-// It also shortens the hold-down and turns damping off, so that the faults can be repeated.
+// adaptFile shortens the hold-down and turns damping off in rhid.yaml, so that the faults can be repeated.
 func adaptFile(t *testing.T, dir string) {
 	t.Helper()
 	path := filepath.Join(dir, "rhid.yaml")
@@ -105,9 +104,7 @@ func adaptFile(t *testing.T, dir string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	newKeys := regexp.MustCompile(`(?m)^    (area_type|network|interface|router_interface|router_vendor|ospf): .*\n`)
-	edited := newKeys.ReplaceAllString(string(text), "")
-	edited = strings.ReplaceAll(edited, "    order:", "    failback: {delay: 2s}\n    damping: {penalty: 0}\n    order:")
+	edited := strings.ReplaceAll(string(text), "    order:", "    failback: {delay: 2s}\n    damping: {penalty: 0}\n    order:")
 	if err := os.WriteFile(path, []byte(edited), 0o600); err != nil {
 		t.Fatal(err)
 	}

@@ -8,6 +8,10 @@ import (
 	"rhid/internal/test/lab"
 )
 
+func TestV07NodeFollowsLargeStates(t *testing.T) {
+	testRollbackWithLargeStates(t, lab.V07Release)
+}
+
 func TestV06NodeFollowsLargeStates(t *testing.T) {
 	testRollbackWithLargeStates(t, lab.V06Release)
 }
