@@ -25,9 +25,12 @@ group:NAME@NODE, or group:NAME for a group where it is active now;
 several fail together. --each goes through all nodes or sites, one after the
 other. With --config the plan is made from the file alone, with every node healthy;
 otherwise from the state of the cluster as the daemon knows it. For each service that
-moves it estimates how long clients would wait. The exit status
-is 1 when a service or a DNS name would be lost, a service would move to a standby
-that standby probes have found blocked, or a node would be over its capacity.`,
+moves it estimates how long clients would wait.
+
+The exit status is 1 if a service or a DNS name would be lost, or a node would be
+over its capacity. It is also 1 if a service would move to a standby that standby
+probes have found blocked, or whose HAProxy has no room for the service's present
+connections. Only the live cluster shows these two faults.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if (len(fail) == 0) == (each == "") {
