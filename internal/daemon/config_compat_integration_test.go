@@ -21,7 +21,11 @@ func TestResolvedExamplesLoadInTheRelease(t *testing.T) {
 
 func testResolvedExamplesLoad(t *testing.T, release string) {
 	released := lab.BuildRelease(t, release)
-	examples, err := filepath.Glob("../test/compat/testdata/" + release + "/examples/*.yaml")
+	fixtures := t.TempDir()
+	if err := lab.CopyFixtures(release, fixtures); err != nil {
+		t.Fatal(err)
+	}
+	examples, err := filepath.Glob(fixtures + "/examples/*.yaml")
 	if err != nil || len(examples) == 0 {
 		t.Fatalf("no examples: %v", err)
 	}

@@ -49,7 +49,7 @@ func fixturePaths(t *testing.T, fixture string) []string {
 	if testing.Short() {
 		release = lab.LatestRelease
 	}
-	return glob(t, filepath.Join("testdata", release, fixture))
+	return glob(t, filepath.Join(releaseDir(t, release), fixture))
 }
 
 // forEachRelease runs test with each of the fixturePaths.
@@ -62,7 +62,7 @@ func forEachRelease(t *testing.T, fixture string, test func(t *testing.T, path s
 		return
 	}
 	for _, path := range fixturePaths(t, fixture) {
-		t.Run(strings.TrimPrefix(path, "testdata/"), func(t *testing.T) { test(t, path) })
+		t.Run(strings.TrimPrefix(path, assembledDir+"/"), func(t *testing.T) { test(t, path) })
 	}
 }
 
@@ -167,21 +167,9 @@ func verifyEventually(t *testing.T, path string, observe func() facts) {
 	var got facts
 	poll(func() bool {
 		got = observe()
-		for _, fact := range want {
-			if dependsOnHost(path, fact) {
-				got[fact] = true
-			}
-		}
 		return len(got.missing(want)) == 0
 	})
 	got.verify(t, path)
-}
-
-// dependsOnHost reports a field that was recorded only because the host of the recording had one of the VIPs as its own
-// address, which also raised an alarm. Later releases were recorded in a namespace, and json-structs.txt has these fields too.
-func dependsOnHost(path, fact string) bool {
-	early := strings.Contains(path, "33e8ab0") || strings.Contains(path, "8fd8baa")
-	return early && (strings.Contains(fact, ".local.places") || strings.Contains(fact, ".alarms[].node "))
 }
 
 func TestOnlyAdditionsAreCompatible(t *testing.T) {

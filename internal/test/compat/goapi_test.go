@@ -6,6 +6,7 @@ import (
 	"go/types"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -47,12 +48,14 @@ func TestGoAPI(t *testing.T) {
 		if recording() {
 			writeAPI(t, dir, current)
 		}
-		for _, change := range apidiff.ModuleChanges(readAPI(t, dir), current).Changes {
-			if !change.Compatible {
-				t.Errorf("incompatible change: %s", change.Message)
-			}
+		for _, change := range incompatibleChanges(readAPI(t, dir), current) {
+			t.Errorf("incompatible change: %s", change.Message)
 		}
 	})
+}
+
+func incompatibleChanges(older, newer *apidiff.Module) []apidiff.Change {
+	return slices.DeleteFunc(apidiff.ModuleChanges(older, newer).Changes, func(change apidiff.Change) bool { return change.Compatible })
 }
 
 func writeAPI(t *testing.T, dir string, module *apidiff.Module) {

@@ -46,7 +46,7 @@ func (f *fleet) recordHistory(dir string) {
 	check(f.t, os.RemoveAll(dir))
 	h := f.hosts[0]
 	const former = "/state/history/000001.json"
-	writeFile(f.t, h.Dir+former, readFile(f.t, "testdata/"+lab.V05Release+"/history"+former))
+	writeFile(f.t, h.Dir+former, readFile(f.t, releaseDir(f.t, lab.V05Release)+"/history"+former))
 	f.observeHistory(*recordBinary).save(f.t, dir+"/revisions.txt")
 	copyDir(f.t, h.Dir+"/state/history", dir+"/state/history")
 	copyDir(f.t, h.Dir+"/agent/history", dir+"/agent/history")

@@ -24,7 +24,7 @@ func testRolloutWithRelease(t *testing.T, commit string) {
 		t.Run(test.name, func(t *testing.T) {
 			f := newFleet(t, test.installed)
 			f.runInParallel()
-			f.rollOutWith(test.cli, "testdata/"+commit+"/rollout")
+			f.rollOutWith(test.cli, releaseDir(t, commit)+"/rollout")
 			if len(f.observeHistory(test.cli)) == 0 {
 				t.Error("the rollouts have left no revision")
 			}

@@ -39,15 +39,24 @@ func TestMain(m *testing.M) {
 	case strings.HasPrefix(arguments, "drain "): // an agent runs its own executable for this
 		err = syscall.Exec(os.Getenv(binaryVariable), os.Args, os.Environ())
 	default:
-		// The tests mostly wait for the timers of daemons, so several can share a core. The flag -parallel overrides this.
-		if err = flag.Set("test.parallel", strconv.Itoa(testsPerCore*runtime.GOMAXPROCS(0))); err == nil {
-			m.Run()
-		}
+		err = runTests(m)
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
+}
+
+func runTests(m *testing.M) (err error) {
+	// The tests mostly wait for the timers of daemons, so several can share a core. The flag -parallel overrides this.
+	if err := flag.Set("test.parallel", strconv.Itoa(testsPerCore*runtime.GOMAXPROCS(0))); err != nil {
+		return err
+	}
+	if assembledDir, err = os.MkdirTemp("", "rhid-fixtures"); err != nil {
+		return err
+	}
+	m.Run()
+	return os.RemoveAll(assembledDir)
 }
 
 // relay sends the test a line with the arguments, and connects it to standard input and output.

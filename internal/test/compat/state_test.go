@@ -173,7 +173,7 @@ func (n *node) saveState(to string) {
 
 // supportsRollback reports whether this tree must still write a fixture's format. That of
 // 0b7fce8 is only imported.
-func supportsRollback(dir string) bool { return filepath.Dir(dir) != "testdata/0b7fce8" }
+func supportsRollback(dir string) bool { return filepath.Base(filepath.Dir(dir)) != "0b7fce8" }
 
 // resetSaveTime makes the node's downtime zero, so that timed overrides have not expired
 // however old the fixture is.
