@@ -88,7 +88,7 @@ test-release: check-root ## before a release: older releases, other routing daem
 unit: ## tables and scripts, no root needed
 	@scripts/with-listed-programs.sh scripts/run-unit.sh fast -timeout $(UNIT_TIMEOUT)
 
-slow: ## the matrix's sample, random worlds, older releases, and the race detector where goroutines matter
+slow: ## the matrix's sample, random worlds, and the race detector where goroutines matter
 	@scripts/run-unit.sh slow -timeout $(INTEGRATION_TIMEOUT)
 
 race: ## with the race detector, every scene of the cluster and of whole daemons
@@ -127,8 +127,9 @@ $(LAB_PARTS) labs-release: labs-%: build check-root
 	@scripts/install-test-deps.sh
 	@$(TIER) $* -timeout $(INTEGRATION_TIMEOUT) $(TESTFLAGS)
 
-compat: build check-root ## rolling upgrade from the last release, and rollback (needs root)
+compat: build check-root ## the fixtures of every release; rolling upgrade from the last one, and rollback (needs root)
 	@scripts/install-test-deps.sh
+	@scripts/run-unit.sh fixtures -timeout $(UNIT_TIMEOUT)
 	@$(TIER) compat -v -timeout $(UNIT_TIMEOUT)
 
 interop: build check-root ## FRR and BIRD of Debian 11, 12 and 13, as a table; INTEROP_RUN=regexp (needs root)

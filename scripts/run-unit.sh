@@ -1,11 +1,12 @@
 #!/usr/bin/env bash
 # run-unit.sh MODE [FLAGS OF go test]: run the tests that need no root.
 #
-#   fast   the tables and scripts, and the fixtures of the latest release
-#   slow   what "fast" leaves out: the matrix's sample, the random worlds, the whole daemons in the
-#          simulator, the older releases, and the race detector where goroutines matter
-#   race   with the race detector, the concurrent scenes of which "slow" runs only a choice
-#   seeds  the simulators' random tests on RHID_SEEDS new seeds, from RHID_FIRST_SEED
+#   fast      the tables and scripts, and the fixtures of the latest release
+#   slow      the matrix's sample, the random worlds, the whole daemons in the simulator,
+#             and the race detector where goroutines matter
+#   fixtures  the fixtures of every release
+#   race      with the race detector, the concurrent scenes of which "slow" runs only a choice
+#   seeds     the simulators' random tests on RHID_SEEDS new seeds, from RHID_FIRST_SEED
 set -euo pipefail
 cd "$(dirname "$0")/.."
 mode=$1
@@ -46,10 +47,11 @@ fast)
 	;;
 slow)
 	run -run "^($generated)\$" $(grep -rlE --include='*_test.go' "^func ($generated)\(" . | xargs -n1 dirname | grep -v "$whole_daemons")
-	run "./$whole_daemons" ./internal/test/compat
+	run "./$whole_daemons"
 	race ./internal/daemon ./announce/bgp $(tested | grep -vE "$without_race") # the longest first
 	race -run "^Test($cluster_scenes|$sim_scenes)\$" ./cluster ./internal/test/sim/daemons
 	;;
+fixtures) run ./internal/test/compat ;;
 race) race ./cluster "./$whole_daemons" ;;
 seeds)
 	# Each random test runs this many. The default gives each day other seeds, so no other mode may use it.
