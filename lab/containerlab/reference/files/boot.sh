@@ -2,6 +2,7 @@
 # boot.sh ROLE: add what the production page adds to a machine of the lab, and start its programs.
 # The containers have no systemd, so this does the work of the units, and of the prepare-host.sh that rhid init writes.
 set -eu
+. /lab/files/limits.sh
 files=/lab/files
 generated=/lab/generated
 variant=$(cat $generated/variant)
@@ -22,6 +23,13 @@ start_daemon() {
 	setsid --fork "$@" </dev/null >>"/var/log/$1.log" 2>&1
 }
 
+start_proxy() {
+	# HAProxy's socket belongs to the user that rhid's package creates.
+	getent passwd rhid >/dev/null || useradd --system rhid
+	install -m 644 $generated/haproxy.cfg /etc/haproxy/
+	haproxy -D -f /etc/haproxy/haproxy.cfg
+}
+
 start_node() {
 	install -m 644 $files/nftables.conf /etc/
 	nft -f /etc/nftables.conf
@@ -30,11 +38,7 @@ start_node() {
 		/usr/lib/frr/frrinit.sh start >/var/log/frr-start.log 2>&1
 		load_frr "$generated/host-$name.conf"
 	fi
-
-	# HAProxy's socket belongs to the user that rhid's package creates.
-	getent passwd rhid >/dev/null || useradd --system rhid
-	install -m 644 $generated/haproxy.cfg /etc/haproxy/
-	haproxy -D -f /etc/haproxy/haproxy.cfg
+	start_proxy
 
 	install -D -m 644 -t /etc/rhid $generated/rhid.yaml $generated/web.crt
 	install -m 600 -t /etc/rhid "$generated/$variant.password" $generated/web.key $generated/viewer.token
@@ -50,8 +54,9 @@ start_monitor() {
 
 case $1 in
 node) start_node ;;
+proxy) start_proxy ;; # only the HAProxy of a node
 router) load_frr "$generated/router-$name.conf" ;;
 server) haproxy -D -f $files/server.cfg ;;
 monitor) start_monitor ;;
-*) echo "boot.sh: unknown role $1; the roles are node, router, server and monitor" >&2 && exit 2 ;;
+*) echo "boot.sh: unknown role $1; the roles are node, proxy, router, server and monitor" >&2 && exit 2 ;;
 esac

@@ -5,6 +5,7 @@
 # A router also takes asn=NUMBER, and in a data centre area=ID, vrrp=ADDRESS and priority=NUMBER.
 # Its WAN lines are the devices with an address in 10.0.0.0/16. They have BFD, and all other timers are the defaults.
 set -eu
+. /lab/files/limits.sh
 variant=$(cat /lab/generated/variant)
 role=$1
 shift
