@@ -44,6 +44,11 @@ func mutatedValue[T any](isBroken bool, wrong, right T) T {
 	if isBroken { return wrong }
 	return right
 }
+
+func withoutLimit(id int, hasBegun, whileWaiting, result bool) bool {
+	if hasBegun && result != whileWaiting && mutated(id) { return whileWaiting }
+	return result
+}
 `
 
 // instrumenter inserts the switches of all mutants into one file.
@@ -71,14 +76,19 @@ func instrument(path, source string, mutants []mutant) (string, []mutant, error)
 			in.walk(function.Body)
 		}
 	}
+	return in.editedSource(), in.mutants, nil
+}
+
+// editedSource returns the source with all insertions.
+func (in *instrumenter) editedSource() string {
 	slices.SortStableFunc(in.edits, func(a, b insertion) int { return cmp.Compare(a.offset, b.offset) })
 	var out strings.Builder
 	done := 0
 	for _, edit := range in.edits {
-		out.WriteString(source[done:edit.offset] + edit.text)
+		out.WriteString(in.source[done:edit.offset] + edit.text)
 		done = edit.offset
 	}
-	return out.String() + source[done:], in.mutants, nil
+	return out.String() + in.source[done:]
 }
 
 // walk visits nodes in source order. It inserts text both before and after it visits a node's children, so that the
@@ -141,9 +151,13 @@ func (in *instrumenter) wrap(n ast.Node, before, after string, inside func()) {
 	in.edits = append(in.edits, insertion{offset: in.files.Position(n.End()).Offset, text: after})
 }
 
+func (in *instrumenter) text(n ast.Node) string {
+	return in.source[in.files.Position(n.Pos()).Offset:in.files.Position(n.End()).Offset]
+}
+
 // add registers a mutant, and returns the expression that is true while it is in effect.
 func (in *instrumenter) add(n ast.Node, at token.Pos, change string) string {
-	code := in.source[in.files.Position(n.Pos()).Offset:in.files.Position(n.End()).Offset]
+	code := in.text(n)
 	if strings.Contains(code, "mutated(") { // part of a broken rule
 		return "false"
 	}

@@ -34,6 +34,8 @@ type options struct {
 	only   string
 	pkg    string
 	rules  string
+	waits  bool
+	match  string
 	budget time.Duration
 }
 
@@ -44,6 +46,8 @@ func main() {
 	flag.StringVar(&o.only, "only", "", "try these IDs instead, separated by commas")
 	flag.StringVar(&o.pkg, "package", "", "try every mutant of this directory instead, against its own tests only")
 	flag.StringVar(&o.rules, "rules", "", "try only the broken rules whose script, test or file matches this regular expression")
+	flag.BoolVar(&o.waits, "waits", false, "remove the limit of each wait instead, and expect a fast test to fail")
+	flag.StringVar(&o.match, "match", "", "with -waits, try only the waits whose file, function or code matches this regular expression")
 	flag.DurationVar(&o.budget, "budget", time.Hour, "the test time after which a mutant counts as a survivor")
 	flag.Parse()
 	if err := run(o); err != nil {
@@ -63,6 +67,9 @@ func run(o options) error {
 	}
 	if o.rules != "" {
 		return runRules(dir, o.rules)
+	}
+	if o.waits {
+		return runWaits(dir, o.match)
 	}
 	all, err := writeOverlay(dir, "")
 	if err != nil {
@@ -114,7 +121,7 @@ func choose(all []mutant, o options) []mutant {
 func try(mutants []mutant, tests []*test, budget time.Duration) (caught int) {
 	killed := make([]bool, len(mutants))
 	var group errgroup.Group
-	group.SetLimit(runtime.NumCPU())
+	group.SetLimit(runtime.GOMAXPROCS(0))
 	for i, m := range mutants {
 		group.Go(func() error {
 			outcome := m.try(tests, budget)
@@ -134,17 +141,10 @@ func try(mutants []mutant, tests []*test, budget time.Duration) (caught int) {
 func writeOverlay(dir, pkg string) ([]mutant, error) {
 	mutants := make([]mutant, len(rules))
 	files := overlay{dir: dir, replace: map[string]string{}}
-	visit := func(path string, _ fs.DirEntry, err error) error {
-		isSource := filepath.Ext(path) == ".go" && !strings.HasSuffix(path, "_test.go")
-		isSelected := pkg == "" || filepath.Dir(path) == pkg
-		if err != nil || !isSource || !isSelected {
-			return err
+	err := forEachSource(func(path, source string) (err error) {
+		if pkg != "" && filepath.Dir(path) != pkg {
+			return nil
 		}
-		text, err := os.ReadFile(path)
-		if err != nil {
-			return err
-		}
-		source := string(text)
 		if pkg == "" {
 			if source, err = breakRules(path, source, mutants); err != nil {
 				return err
@@ -154,11 +154,26 @@ func writeOverlay(dir, pkg string) ([]mutant, error) {
 			return err
 		}
 		return files.add(path, source)
-	}
-	if err := errors.Join(filepath.WalkDir(engineDir, visit), filepath.WalkDir("services", visit)); err != nil {
+	})
+	if err != nil {
 		return nil, err
 	}
 	return mutants, files.save()
+}
+
+// forEachSource calls use for each Go file of the engine and the election that is not a test.
+func forEachSource(use func(path, source string) error) error {
+	visit := func(path string, _ fs.DirEntry, err error) error {
+		if err != nil || filepath.Ext(path) != ".go" || strings.HasSuffix(path, "_test.go") {
+			return err
+		}
+		text, err := os.ReadFile(path)
+		if err != nil {
+			return err
+		}
+		return use(path, string(text))
+	}
+	return errors.Join(filepath.WalkDir(engineDir, visit), filepath.WalkDir("services", visit))
 }
 
 // overlay is the set of files that the compiler reads in place of the real ones.

@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -20,37 +19,52 @@ import (
 // scripts is the test that runs the simulator's scripts.
 const scripts = "TestScripts"
 
-// test is a top-level test, with its duration and the mutants that it reaches, measured while no mutant is in effect.
+// test is a top-level test or one script, with its duration and the mutants that it reaches, measured while no mutant is in effect.
 type test struct {
 	binary, dir, name string
+	isShort           bool // The test runs with -short, as in `make unit`.
 	took              time.Duration
 	reaches           []byte // indexed by mutant ID; 1 if the test runs the mutant's code
 }
 
 // buildTests compiles the packages with the overlay in dir, and runs each test once.
-func buildTests(dir string, patterns ...string) (tests []*test, err error) {
-	dirs, err := output(".", "go", append([]string{"list", "-f", "{{if .TestGoFiles}}{{.Dir}}{{end}}"}, patterns...)...)
+func buildTests(dir string, patterns ...string) ([]*test, error) {
+	tests, err := listTests(dir, patterns...)
+	if err != nil {
+		return nil, err
+	}
+	return tests, measureAll(tests)
+}
+
+// listTests compiles the packages with the overlay in dir, and returns their top-level tests.
+func listTests(dir string, patterns ...string) (tests []*test, err error) {
+	dirs, err := output(".", "go", append([]string{"list", "-f", "{{if or .TestGoFiles .XTestGoFiles}}{{.Dir}}{{end}}"}, patterns...)...)
 	if err != nil {
 		return nil, err
 	}
 	if err := compile(dir, patterns); err != nil {
 		return nil, err
 	}
-	var group errgroup.Group
-	group.SetLimit(runtime.NumCPU())
 	for _, pkg := range strings.Fields(dirs) {
 		binary := filepath.Join(dir, filepath.Base(pkg)+".test")
 		names, err := output(pkg, binary, "-test.list", "^(Test|Fuzz)")
 		if err != nil {
-			return nil, errors.Join(err, group.Wait())
+			return nil, err
 		}
 		for _, name := range strings.Fields(names) {
-			t := &test{binary: binary, dir: pkg, name: name}
-			tests = append(tests, t)
-			group.Go(t.measure)
+			tests = append(tests, &test{binary: binary, dir: pkg, name: name})
 		}
 	}
-	return tests, group.Wait()
+	return tests, nil
+}
+
+func measureAll(tests []*test) error {
+	var group errgroup.Group
+	group.SetLimit(runtime.GOMAXPROCS(0))
+	for _, t := range tests {
+		group.Go(t.measure)
+	}
+	return group.Wait()
 }
 
 // compile writes the test binaries of some packages into dir, with the overlay that it has.
@@ -71,11 +85,11 @@ func output(dir, program string, args ...string) (string, error) {
 }
 
 func (t *test) measure() error {
-	hits := t.binary + "." + t.name
+	hits := t.binary + "." + filepath.Base(t.name)
 	began := time.Now()
 	err := os.WriteFile(hits, make([]byte, maxMutants), 0o600)
 	if err == nil {
-		err = t.run("^"+t.name+"$", time.Hour, "RHID_MUTANT_HITS="+hits)
+		err = t.run(t.pattern(), time.Hour, "RHID_MUTANT_HITS="+hits)
 	}
 	t.took = time.Since(began)
 	if err != nil {
@@ -88,7 +102,7 @@ func (t *test) measure() error {
 func (t *test) run(pattern string, limit time.Duration, variable string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, t.binary, "-test.failfast", "-test.run", pattern)
+	cmd := exec.CommandContext(ctx, t.binary, "-test.failfast", "-test.short="+strconv.FormatBool(t.isShort), "-test.run", pattern)
 	cmd.Dir = t.dir
 	cmd.Env = append(os.Environ(), "GOMAXPROCS=1", variable)
 	if out, err := cmd.CombinedOutput(); err != nil {
@@ -136,5 +150,8 @@ func (m mutant) pattern(t *test) string {
 	if m.script != "" && t.name == scripts {
 		return "^" + scripts + "$/^" + m.script + "$"
 	}
-	return "^" + t.name + "$"
+	return t.pattern()
 }
+
+// pattern selects exactly this test.
+func (t *test) pattern() string { return "^" + strings.ReplaceAll(t.name, "/", "$/^") + "$" }
