@@ -17,6 +17,7 @@ func TestBrakeLimitsWithdrawalsInAWindow(t *testing.T) {
 	r.wantRoute("pos", worstRank)
 	r.wait(time.Second)
 	r.wantRoute("pos", noRoute)
+	r.equal("withdrawals in memory", len(r.brake.withdrawals), 1)
 }
 
 func TestPlannedWithdrawalIsNotCounted(t *testing.T) {

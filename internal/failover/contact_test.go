@@ -1,11 +1,14 @@
 package failover
 
 import (
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"rhid/checks"
 	"rhid/cluster"
+	"rhid/internal/api/control"
 	"rhid/internal/failover/timing"
 	"rhid/internal/pathprobe"
 	"rhid/services"
@@ -75,4 +78,48 @@ func TestBootListensOnlyForAnUnheardPeer(t *testing.T) {
 		r.wait(2 * time.Second)
 		r.wantRoute("atm", bestRoute)
 	}
+}
+
+func TestBootWaitsOnlyForAnEarlierNodeThatHasJustStarted(t *testing.T) {
+	for age, want := range map[time.Duration]string{0: noRoute, time.Hour: bestRoute} {
+		r := coldRig(t, threeNodes(atm("peer, self")), Options{})
+		unchecked := r.changes("peer", func(n *cluster.NodeView) {
+			n.Since = r.node.Now.Add(-age)
+			n.State.Services["atm"] = peerState(services.Unknown, services.CodeNotChecked)
+		})
+		r.send(unchecked, r.checksAre("", checks.Up), session(true))
+		r.wait(time.Second)
+		r.wantRoute("atm", want)
+	}
+}
+
+// The audit measures outages by these events, so the return from an absence may hide a loss only for a short time.
+func TestLossThatOutlastsAReturnIsJournaled(t *testing.T) {
+	r := restingRig(t, threeNodes(atm("self, far")), Options{PathProbes: true})
+	r.send(peerAnswers(), probesReach("self"), r.becomes("far", cluster.Dead), session(false))
+	r.send(session(true))
+	r.send(probesLost())
+	isJournaled := func() bool {
+		return slices.ContainsFunc(r.journal, func(line string) bool { return strings.Contains(line, control.ProbesLost) })
+	}
+	r.wait(timing.Rejoin)
+	r.equal("journaled during the return", isJournaled(), false)
+	r.wait(r.node.Config().Cluster.LossTime + margin)
+	r.equal("journaled afterwards", isJournaled(), true)
+}
+
+// The active node does not step down while its client watch has no sample. An unheard standby need not wait for that.
+func TestUnheardStandbyLearnsThatALossHasLasted(t *testing.T) {
+	r := restingRig(t, threeNodes(atm("self, peer")), Options{PathProbes: true, ClientWatch: true})
+	r.send(peerAnswers(), probesReach("self"), r.becomes("peer", cluster.Dead))
+	r.send(probesLost())
+	saysUnable := func() bool {
+		answers := collected(r, func(e *Effects) *pathprobe.Unheard { return e.Unheard })
+		return answers[len(answers)-1].Troubles.MayHave(pathprobe.Unable, "atm")
+	}
+	r.wait(timing.ClientVerdict - margin)
+	r.equal("unable at first", saysUnable(), false)
+	r.wait(margin)
+	r.equal("unable afterwards", saysUnable(), true)
+	r.wantCode("atm", services.CodeHealthy)
 }

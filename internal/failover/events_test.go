@@ -214,3 +214,28 @@ func TestLoadCountsOnlyServicesOfOtherMainNodes(t *testing.T) {
 	r.send(r.says("peer", "pos", failedPeer))
 	r.equal("and another", r.node.Published.Load, 1)
 }
+
+func TestFailbackWaitsOnlyBrieflyForAnEarlierNode(t *testing.T) {
+	r := coldRig(t, threeNodes(atm("peer, self, far")), Options{})
+	r.send(r.says("far", "atm", activeIn(1)), r.says("peer", "atm", peerState(services.Trial, services.CodeFailback)))
+	r.wait(time.Hour)
+	r.send(r.checksAre("", checks.Up), session(true))
+	r.wait(10 * time.Second)
+	r.send(r.command(cluster.Intent{Kind: override.Failback, Subject: "cluster"}))
+	r.wait(timing.Rejoin - margin)
+	r.wantRoute("atm", noRoute)
+	r.wait(margin)
+	r.wantRoute("atm", bestRoute)
+}
+
+func TestServiceReturnsWhenTheSlowStartOfItsServerEnds(t *testing.T) {
+	const service = `  - {name: atm, vips: [10.255.0.10/32], order: [self], check: {type: tcp},
+      servers: {addresses: ["10.9.0.1:80"], slow_start: 10s}}`
+	r := restingRig(t, threeNodes(service), Options{})
+	r.send(r.checksAre("", checks.Down))
+	r.send(r.checksAre("", checks.Up))
+	r.wait(10*time.Second - margin)
+	r.wantRoute("atm", noRoute)
+	r.wait(margin)
+	r.wantRoute("atm", bestRoute)
+}

@@ -11,6 +11,7 @@ import (
 	"rhid/cluster"
 	"rhid/internal/config/model"
 	"rhid/internal/failover/status"
+	"rhid/internal/failover/timing"
 	"rhid/services"
 )
 
@@ -240,5 +241,21 @@ func TestRouteStaysExportedWhileItsUpdateIsReadBack(t *testing.T) {
 		r.routers = announce.Pending
 		r.send(ExportsChanged{atmVIP: r.readBack(new(r.routes["atm"]))})
 		r.equal(name, r.Service("atm").Exported.All, tt.want)
+	}
+}
+
+// The nodes count the wait for a new service from the first reload, but a reload of long ago cannot have added that service.
+func TestNewServiceWaitsFromARecentReloadOnly(t *testing.T) {
+	for age, want := range map[time.Duration]time.Duration{10 * time.Second: timing.ReloadWait - 10*time.Second, time.Hour: timing.ReloadWait} {
+		r := activeRig(t)
+		r.send(r.changes("peer", func(n *cluster.NodeView) { n.State.Digest = "reloaded" }))
+		r.wait(age)
+		r.send(r.says("peer", "pos", peerState(services.Unknown, services.CodeSettling)))
+		r.send(r.reload(threeNodes(atm("self, peer"), pos("far, self, peer"))))
+		r.send(r.checksAre("", checks.Up))
+		r.wait(want - time.Second)
+		r.wantRoute("pos", noRoute)
+		r.wait(2 * time.Second)
+		r.wantRoute("pos", bestRoute)
 	}
 }

@@ -93,3 +93,14 @@ func TestWithdrawingWaitsForTheReadBack(t *testing.T) {
 		})
 	}
 }
+
+func TestObserverOfALossStopsInTimeAlthoughLossTimeIsLong(t *testing.T) {
+	r := coldRig(t, withCluster("loss_time: 1m", threeNodes(atm("peer, self"))), Options{PathProbes: true})
+	active := activeIn(1)
+	active.Paths = []cluster.Path{{VIP: atmVIP, Nodes: []string{"peer"}}}
+	r.send(r.says("peer", "atm", active), r.checksAre("", checks.Up), session(true), peerAnswers(), probesReach("peer"))
+	r.wait(time.Hour)
+	r.send(ProbesChanged{{VIP: atmVIP}: {Lost: true}})
+	r.send(StopRequested{})
+	r.equal("phases", r.phasesAround(r.node.Config().Stop.Timeout*3/4), []Phase{Withdrawing, Stopped})
+}

@@ -39,3 +39,15 @@ func TestWithdrawalIsPostponedOnlyIfRanksDiffer(t *testing.T) {
 		})
 	}
 }
+
+// `rhid drain --wait` waits for as long as a node reports that a route is left.
+func TestPostponedWithdrawalIsCompleteAfterTheDeadInterval(t *testing.T) {
+	const service = "  - {name: atm, via: [kernel], check: web, order: [self, peer], vips: [10.255.0.10/32]}"
+	r := restingRig(t, "kernel: {readback: {from: [bird]}}"+threeNodes(service), Options{})
+	r.send(RoutingDaemonsObserved{{IPv4: true, IPv6: true, Reason: "bird is not running"}}, r.says("peer", "atm", activeIn(2)))
+	r.send(r.checksAre("", checks.Down))
+	r.wait(r.node.Config().Kernel.OSPF.Dead() - time.Second)
+	r.equal("a route is left at first", r.published("atm").Left != "", true)
+	r.wait(2 * time.Second)
+	r.equal("what is left afterwards", r.published("atm").Left, "")
+}

@@ -200,7 +200,10 @@ func TestSilentPort(t *testing.T) {
 		"was quiet, and stays silent":   {1, []phase{{timing.ClientSilence, nobody, 0}}, true},
 		"was quiet, and a client sends": {1, []phase{{5 * time.Second, nobody, 0}, {once, clients, 1}, {time.Hour, nobody, 0}}, false},
 		"busy behind the host's filter": {0, []phase{{time.Minute, probes | clients, 6}, {lossTime, nobody, 0}}, true},
-		"a blip behind that filter":     {0, []phase{{time.Minute, probes | clients, 6}, {lossTime - once, nobody, 0}}, false},
+		"a router begins to drop only the probes": {
+			0, []phase{{time.Minute, probes | clients, 6}, {timing.RecoveryNoticed + once, clients, 6}, {time.Hour, nobody, 0}}, false,
+		},
+		"a blip behind that filter": {0, []phase{{time.Minute, probes | clients, 6}, {lossTime - once, nobody, 0}}, false},
 	} {
 		w, clock := watched(service, port, true)
 		active := map[clientwatch.Port]clientwatch.Established{port: {All: tt.active + 1, Active: tt.active}}

@@ -8,6 +8,7 @@ import (
 	"rhid/cluster"
 	"rhid/internal/clientwatch"
 	"rhid/internal/config"
+	"rhid/internal/failover/timing"
 )
 
 // phase is a time in which the same report comes at intervals, and a background report in between.
@@ -126,6 +127,11 @@ func TestFailuresWhileProbesAreLost(t *testing.T) {
 		"the listener is gone": {
 			phases: []phase{connects, busy, fails(once, counts{Refused: 1, Working: 6, Listener: clientwatch.NoListener}, working)}, within: once,
 		},
+		"bursts do not make quiet terminals busy": {
+			phases: []phase{
+				connects, {length: minute + once, every: 30 * second, event: working}, {length: 30 * second, every: second, event: dropped},
+			},
+		},
 		"as many as beside the stream": {
 			phases: []phase{
 				{length: minute, every: second, event: beside, background: counts{Completed: 1, Working: 6}}, fails(second, beside, working),
@@ -202,4 +208,20 @@ func TestFailuresWhileProbesAreLost(t *testing.T) {
 // failedBefore is the situation of a node whose predecessors have dropped the new connections to some ports.
 func failedBefore(standbys Standbys, failures ...cluster.FailedPorts) Situation {
 	return Situation{NewConnectionsFailed: true, EarlierFailures: failures, Standbys: standbys}
+}
+
+func TestOnlyARecentFailureConfirmsANewLoss(t *testing.T) {
+	port := clientwatch.Port{Number: 8583}
+	for age, wantMove := range map[time.Duration]bool{timing.ClientRetry: true, timing.ClientRetry + once: false} {
+		dropped := period{once, counts{Failed: 1, Ignored: true, Working: 6}}
+		w, clock := watched(service, port, true, dropped, period{age, counts{Working: 6}})
+		in := Situation{Announcing: true, Settled: true, Suspected: service.VIPs, Losses: []Loss{{VIP: address, Ports: []uint16{8583}}}}
+		w.Decide(clock, &in)
+		clock.Now = clock.Now.Add(once)
+		w.Observe(address, report(port, counts{Working: 6}, true), clock.Now)
+		in.Losses[0].Confirmed = true
+		if got := w.Decide(clock, &in); (len(got.Failed) > 0) != wantMove {
+			t.Errorf("an attempt was dropped %s before the loss: %+v, want a move: %t", age, got, wantMove)
+		}
+	}
 }

@@ -10,6 +10,7 @@ import (
 	"rhid/cluster"
 	"rhid/internal/config"
 	"rhid/internal/dns/policy"
+	"rhid/internal/failover/timing"
 	"rhid/internal/failover/view"
 	"rhid/services"
 )
@@ -49,6 +50,38 @@ func TestRestartNeedsPeersThatUnderstandIt(t *testing.T) {
 	}
 	if state.Capabilities = []string{cluster.CapabilityDNSRestart}; !s.vouchedFor("both") || s.vouchedFor("web-a") {
 		t.Error("want only the service that had clients vouched for")
+	}
+}
+
+func TestStoppedPeerIsVouchedForOnlyBriefly(t *testing.T) {
+	for away, want := range map[time.Duration]bool{timing.Restart - time.Second: true, timing.Restart: false} {
+		s := newSteering(t)
+		peer := &s.node.Cluster.Nodes[0]
+		peer.Liveness = cluster.Left
+		peer.Since = s.node.Now
+		peer.State = &cluster.State{DNS: &cluster.DNSState{Stopping: true}}
+		s.Update(linkUp())
+		s.node.Now = s.node.Now.Add(away)
+		report, _ := s.Update(linkUp())
+		if _, got := report.Restarting["peer"]; got != want {
+			t.Errorf("%s after its stop, the peer counts as restarting: %t, want %t", away, got, want)
+		}
+	}
+}
+
+// A restart excuses only the hold-down that follows it, and not one that begins after the node has become ready.
+func TestRestartIsOverOnceTheNodeIsReady(t *testing.T) {
+	s := newSteering(t)
+	for ready, want := range map[time.Duration]bool{timing.Rejoin - time.Second: true, timing.Rejoin: false} {
+		r := Restart{phase: resuming}
+		v := &view.Service{Clock: s.node.Clock, Node: s.node, Name: "both"}
+		for _, later := range []time.Duration{0, ready} {
+			v.Now = s.node.Now.Add(later)
+			r.KeepsClients(s, v, &services.State{Fitness: services.Ready}, false)
+		}
+		if got := r.Resumes(s, v, true, true); got != want {
+			t.Errorf("ready for %s: a hold-down is excused: %t, want %t", ready, got, want)
+		}
 	}
 }
 

@@ -68,3 +68,27 @@ func TestReturnOfALargeResolverBacksOff(t *testing.T) {
 		t.Errorf("%d changes in an hour; without a back-off there would be 72", len(got)-1)
 	}
 }
+
+func TestOnlyAnOverloadSoonAfterAReturnDelaysTheNextReturn(t *testing.T) {
+	pace := config.DNSShed{Step: 10, Every: 30 * time.Second, Max: 10}
+	for calm, want := range map[time.Duration]time.Duration{pace.Every: 2 * pace.Every, maxReturnWaits * pace.Every: pace.Every} {
+		var s share
+		now := time.Unix(1e9, 0)
+		timeToStep := func(wanted direction) time.Duration {
+			began := now
+			for before := s.percent; now.Sub(began) < time.Hour; now = now.Add(time.Second) {
+				if s.advance(new(timing.At(now)), wanted, pace); s.percent != before {
+					break
+				}
+			}
+			return now.Sub(began)
+		}
+		timeToStep(shedMore)
+		timeToStep(shedLess)
+		now = now.Add(calm)
+		timeToStep(shedMore)
+		if got := timeToStep(shedLess); got != want {
+			t.Errorf("after a calm of %s, the clients return in %s, want %s", calm, got, want)
+		}
+	}
+}

@@ -345,3 +345,12 @@ func TestOwnPathsFollowTheConfiguredOrder(t *testing.T) {
 		return strings.Join(order, ", ")
 	}, when("six VIPs", vips, with("vips: ["+vips+"]")))
 }
+
+// A release without path probes never answers them, so they are lost until its withdrawal has spread.
+func TestLossAfterAnOldReleaseHasWithdrawn(t *testing.T) {
+	replaced := inTurn(oldVersion("a2"), announces("a2"), steady("a3"), says("a2", noRoute))
+	check(t, func(w *world) bool { return judge{&w.Service, &w.own}.routesSettled() },
+		when("its route may remain", false, replaced),
+		when("its route has gone", true, replaced, wait(timing.BGPPropagation)),
+	)
+}

@@ -114,6 +114,13 @@ func TestVerdicts(t *testing.T) {
 		"known strangers outlast the clients": {
 			tcp, append(repeat(10, phase{1, 1, served}, phase{4, 1, dropped}), phase{120, 1, dropped}), []string{"served", "-"},
 		},
+		"strangers are forgotten after five minutes": {
+			tcp, append(repeat(10, phase{1, 1, served}, phase{4, 1, dropped}), phase{310, 1, dropped}), []string{"served", "-", firewall},
+		},
+		"a scanner every 20 s": {tcp, phases{{600, 20, dropped}}, []string{}},
+		"a flood long after a retransmission": {
+			tcp, phases{{1, 1, counts{Failed: 1, Repeated: 1}}, {20, 0, counts{}}, {60, 1, counts{Failed: 200}}}, []string{},
+		},
 		"a stream stops beside terminals": {
 			tcp, phases{{10, 1, served}, {15, 1, counts{Failed: 1, Ignored: true, Working: 3, Connected: true}}}, []string{"served", firewall},
 		},
@@ -124,6 +131,10 @@ func TestVerdicts(t *testing.T) {
 			tcp, phases{{3, 1, counts{Working: 2}}, {8, 1, counts{Stalled: 2, Unacknowledged: 2}}, {1, 1, counts{Working: 2}}},
 			[]string{"served", firewall, "served"},
 		},
+		"the stalled terminals give up": {
+			tcp, phases{{8, 1, counts{Stalled: 2, Unacknowledged: 2}}, {70, 1, counts{}}}, []string{firewall, "-"},
+		},
+		"the dropped clients stay away":       {tcp, phases{{10, 1, dropped}, {70, 1, counts{}}}, []string{firewall, "-"}},
 		"one terminal has a fault of its own": {tcp, phases{{30, 1, counts{Stalled: 1}}}, []string{}},
 		"no way back":                         {tcp, phases{{10, 1, counts{Failed: 2, Repeated: 1}}}, []string{"failing:no-return"}},
 		"no listener": {
@@ -150,6 +161,7 @@ func TestVerdicts(t *testing.T) {
 		},
 		"UDP from a wrong address": {udp, phases{{10, 3, counts{Failed: 1, Misaddressed: 1}}}, []string{"failing:wrong-source"}},
 		"nothing arrives":          {lost, phases{{7, 0, counts{}}, {1, 1, served}}, []string{"cut-off", "served"}},
+		"packets stop arriving":    {lost, phases{{5, 1, counts{Sampled: true}}, {7, 0, counts{}}}, []string{"cut-off"}},
 		"clients refute the loss":  {lost, phases{{1, 1, served}, {600, 0, counts{}}}, []string{"served", "-"}},
 		"only old connections":     {lost, phases{{60, 1, counts{Working: 3}}}, []string{"unknown"}},
 		"no listed port":           {Gap{ProbesLost: true}, phases{{60, 1, dropped}, {1, 1, served}}, []string{"served"}},
@@ -165,6 +177,19 @@ func TestNextNodeKnowsThatOnlyProbesAreDropped(t *testing.T) {
 	r.TrackProbes(r.gap.VIP, Probes{Lost: true, Refuted: true}, r.now)
 	if got := r.run([]phase{{length: 60}}); len(got) > 0 {
 		t.Errorf("verdicts %v, want none without clients", got)
+	}
+}
+
+// A move discards the reports of a loss for a moment. After a longer gap the loss is a new one, and the wait for clients begins again.
+func TestLossAfterALongGapIsNew(t *testing.T) {
+	for gap, want := range map[time.Duration][]string{lossMemory: {"cut-off"}, lossMemory + time.Second: {}} {
+		r := newRig(Gap{Target: Target{Port: clientwatch.Port{Number: 443}}, ProbesLost: true})
+		r.TrackProbes(r.gap.VIP, Probes{}, r.now)
+		r.now = r.now.Add(gap)
+		r.TrackProbes(r.gap.VIP, Probes{Lost: true}, r.now)
+		if diff := cmp.Diff(want, r.run([]phase{{length: 2}})); diff != "" {
+			t.Errorf("after a gap of %s (-want +got):\n%s", gap, diff)
+		}
 	}
 }
 

@@ -30,6 +30,7 @@ func TestNext(t *testing.T) {
 			in.Stale.Level = 1
 		}}}, "D2"},
 		"the route outlives it":   {[]step{{0, confirm}, {10 * second, unchanged}, {second, unchanged}, {time.Hour, unchanged}}, "D1 R D1 D1"},
+		"a loss long afterwards":  {[]step{{0, confirm}, {10 * second, unchanged}, {10 * second, unchanged}}, "D1 R R"},
 		"partition":               {[]step{{0, func(in *Input) { in.Stale.SiteAlive = false }}, {second, confirm}}, "T R"},
 		"second rank":             {[]step{{0, func(in *Input) { in.Rank = 1 }}, {second, confirm}}, "T R"},
 		"the host still answers":  {[]step{{0, func(in *Input) { in.Answered = true }}, {time.Hour, unchanged}}, "T T"},
