@@ -111,7 +111,7 @@ func (c *Cluster) assemble(profile membership.Profile, stored overrides.File) {
 	}, c.events)
 	c.replicator = replication.New(replication.Settings{
 		Members: c.members, Store: store, IDs: c.ids, Events: c.events, Intents: c.overrides,
-		Random: c.random, Wall: s.Wall, Starts: stored.Starts + 1,
+		Random: c.random, Wall: s.Wall, Starts: stored.Starts + 1, HidesFragments: s.hidesFragments,
 		Parse: parseBody, Unlocked: c.unlocked, Republish: c.publisher.republish, IncarnationRaised: c.announceIncarnation,
 	})
 	c.publisher = publisher{self: s.Self, replicator: c.replicator}
@@ -142,7 +142,7 @@ func (c *Cluster) unlocked(f func()) {
 	f()
 }
 
-// spawn runs f in a worker goroutine, outside the lock. Only the receive loop calls it.
+// spawn runs f in a worker goroutine, outside the lock. The caller holds the lock.
 func (c *Cluster) spawn(f func()) {
 	if !c.ended && c.run != nil {
 		c.workers.Go(f)

@@ -301,7 +301,7 @@ func TestUDPLost(t *testing.T) {
 // A path MTU black hole drops large packets without ICMP errors: pings pass, but a large state does not.
 func TestLargeGossipLost(t *testing.T) {
 	inCluster(t, 2, func(w *world, list []*member) {
-		w.paths(func(_, _ netip.Addr, p *memnet.Path) { p.MTU = 1300 })
+		w.paths(func(_, _ netip.Addr, p *memnet.Path) { p.MTU = 1000 })
 		w.must(list[0].Publish(largeState(2)))
 		w.pass(10 * time.Second)
 		if got := list[1].problemSummary(); got != "" {

@@ -13,6 +13,7 @@ import (
 	"rhid/cluster/internal/events"
 	"rhid/cluster/internal/identity"
 	"rhid/cluster/internal/membership"
+	"rhid/cluster/internal/message"
 	"rhid/cluster/internal/transport"
 	"rhid/cluster/internal/wire"
 )
@@ -75,6 +76,11 @@ func (h *delegate) NodeMeta(int) []byte {
 func (h *delegate) NotifyMsg(b []byte) {
 	if len(b) > wire.MaxMessage {
 		b = b[:1] // rejected and reported like any other malformed message
+	}
+	if message.IsFragmentOrReceipt(b) {
+		if b = h.c.reassemble(b); b == nil {
+			return
+		}
 	}
 	select {
 	case h.c.inbox <- inbound{bytes: append([]byte(nil), b...), queuedAt: time.Now()}:

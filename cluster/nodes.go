@@ -26,7 +26,7 @@ func (c *Cluster) notifyRemoved(from netip.Addr) {
 	c.mu.Lock()
 	notice := c.encodeFor(&message.Message{Kind: message.Removed}, name, 0)
 	c.mu.Unlock()
-	if err := c.send(memberAt(name, netip.AddrPortFrom(from.Unmap(), c.members.Port)), notice, false); err != nil {
+	if err := c.list.SendBestEffort(memberAt(name, netip.AddrPortFrom(from.Unmap(), c.members.Port)), notice); err != nil {
 		c.log.Debug("cluster removal notice not sent", "node", name, "error", err)
 	}
 }

@@ -16,8 +16,14 @@ import (
 	"rhid/internal/sys/async"
 )
 
-// startSpread, times the node count, is the window over which the first join attempts are spread.
-const startSpread = 2 * time.Millisecond
+const (
+	// startSpread, times the node count, is the window over which the first join attempts are spread.
+	startSpread = 2 * time.Millisecond
+	// maxStreams limits the slow connections to a peer, whose transport.Gate must also have room for requests and answers.
+	maxStreams = 2
+	// maxDatagram leaves room for memberlist's headers within the 64 KiB of a UDP datagram.
+	maxDatagram = 63 << 10
+)
 
 func (c *Cluster) startWorker(p *replication.Peer) {
 	if c.run == nil || c.ended {
@@ -27,24 +33,26 @@ func (c *Cluster) startWorker(p *replication.Peer) {
 	c.stopWorker[p.Node.Name] = cancel
 	// Stagger the joins: the first peer reached supplies the other members.
 	joinIn := time.Duration(c.random.Int64N(int64(c.members.Size()) * int64(startSpread)))
-	c.workers.Go(func() { c.runPeerWorker(ctx, p, joinIn) })
+	c.workers.Go(func() { c.keepJoined(ctx, p, joinIn) })
+	c.workers.Go(func() { c.runPeerWorker(ctx, p) })
 }
 
-// runPeerWorker sends the peer's outbox, and retries joining for as long as the peer is down, because
-// memberlist never reconnects to dead nodes.
-func (c *Cluster) runPeerWorker(ctx context.Context, p *replication.Peer, joinIn time.Duration) {
-	rejoinTimer := time.NewTimer(joinIn)
-	defer rejoinTimer.Stop()
+// runPeerWorker sends the peer's outbox.
+func (c *Cluster) runPeerWorker(ctx context.Context, p *replication.Peer) {
 	for ctx.Err() == nil {
 		select {
 		case <-ctx.Done():
-			return
 		case <-p.Wake:
-			c.flush(p)
-		case <-rejoinTimer.C:
-			c.rejoin(p)
-			rejoinTimer.Reset(c.members.RejoinInterval())
+			c.flush(ctx, p)
 		}
+	}
+}
+
+// keepJoined retries joining for as long as the peer is down, because memberlist never reconnects to dead nodes.
+func (c *Cluster) keepJoined(ctx context.Context, p *replication.Peer, wait time.Duration) {
+	for async.Sleep(ctx, wait) {
+		c.rejoin(p)
+		wait = c.members.RejoinInterval()
 	}
 }
 
@@ -74,7 +82,10 @@ func (c *Cluster) rejoin(p *replication.Peer) {
 }
 
 // flush sends the next message of the outbox. Digests detect any lost records.
-func (c *Cluster) flush(p *replication.Peer) {
+//
+// A node must be able to report a fault of its own host, which may keep it from opening or accepting any connection. So records
+// need no TCP, and never wait long for a message that does.
+func (c *Cluster) flush(ctx context.Context, p *replication.Peer) {
 	c.mu.Lock()
 	now := time.Now()
 	m := c.replicator.NextMessage(p, now)
@@ -83,19 +94,90 @@ func (c *Cluster) flush(p *replication.Peer) {
 		async.Signal(c.flushed)
 		return
 	}
+	defer p.WakeWorker() // there may be more
 	to := memberAt(p.Node.Name, p.Address())
 	b := c.encodeFor(m, p.Node.Name, p.Meta.Incarnation)
-	reliable := m.Kind.NeedsTCP() || p.NeedsTCP(now)
+	if m.Kind.NeedsTCP() {
+		c.startRequest(p, to, b)
+		c.mu.Unlock()
+		return
+	}
+	prefersTCP := p.NeedsTCP(now)
 	c.mu.Unlock()
-	err := c.send(to, b, reliable)
+	var sent bool
+	if prefersTCP {
+		sent = c.sendStreamInTime(p, to, b) || c.sendPackets(ctx, p, to, b)
+	} else {
+		sent = c.sendPackets(ctx, p, to, b) || c.sendStreamInTime(p, to, b)
+	}
+	if !sent && len(b) <= maxDatagram {
+		// Releases that read no fragments do read a datagram that IP has fragmented, although some networks drop it.
+		_ = c.list.SendBestEffort(to, b) // Repeats and digests repair a loss.
+	}
+}
+
+// startRequest sends a request over TCP, while the peer's worker goes on with other messages. The caller holds the lock.
+func (c *Cluster) startRequest(p *replication.Peer, to *memberlist.Node, b []byte) {
+	p.Requesting = true
+	c.spawn(func() {
+		c.recordSendError(p, c.list.SendReliable(to, b))
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		p.Requesting = false
+		p.WakeWorker()
+	})
+}
+
+// sendPackets sends a message as one packet or as fragments. It returns false if the message needs another way.
+func (c *Cluster) sendPackets(ctx context.Context, p *replication.Peer, to *memberlist.Node, b []byte) (sent bool) {
+	if len(b) <= c.replicator.PacketLimit() {
+		c.recordSendError(p, c.list.SendBestEffort(to, b))
+		return true
+	}
+	return c.readsFragments(p) && c.sendFragments(ctx, p, to, b)
+}
+
+// sendStreamInTime sends a message over TCP, and reports whether that has succeeded within the timeout of a probe. A slower
+// connection goes on in the background.
+func (c *Cluster) sendStreamInTime(p *replication.Peer, to *memberlist.Node, b []byte) (sent bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if err != nil {
-		p.LastError = reasonOf(err)
-		p.WasReset = isReset(err)
-		p.ResetSync()
+	if p.Streams == maxStreams || c.ended {
+		return false
 	}
-	p.WakeWorker() // there may be more
+	p.Streams++
+	result := make(chan error, 1)
+	c.spawn(func() {
+		err := c.list.SendReliable(to, b)
+		c.recordSendError(p, err)
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		p.Streams--
+		p.WakeWorker()
+		result <- err
+	})
+	timeout := c.members.Profile.ProbeTimeout + c.members.LagAllowance(time.Now())
+	c.unlocked(func() {
+		select {
+		case err := <-result:
+			sent = err == nil
+		case <-time.After(timeout):
+		}
+	})
+	p.StreamsFail = !sent
+	return sent
+}
+
+// recordSendError notes a failed send, after which the peer is synchronised again. It ignores nil.
+func (c *Cluster) recordSendError(p *replication.Peer, err error) {
+	if err == nil {
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	p.LastError = reasonOf(err)
+	p.WasReset = isReset(err)
+	p.ResetSync()
 }
 
 // encodeFor encodes a message for a peer, and signs it if required.
@@ -108,14 +190,7 @@ func (c *Cluster) encodeFor(m *message.Message, node string, incarnation uint64)
 	return wire.AppendString(b, c.ids.Sign(identity.DomainMessage, m.Receiver(node, incarnation), b))
 }
 
-func (c *Cluster) send(to *memberlist.Node, b []byte, reliable bool) error {
-	if reliable || len(b) > c.replicator.PacketLimit() {
-		return c.list.SendReliable(to, b)
-	}
-	return c.list.SendBestEffort(to, b)
-}
-
-// sendNotice tells every live peer, in at most one packet, which records this node has received from other nodes. It
+// sendNotice tells every live peer, in at most one packet, which records this node has lately relayed or published. It
 // bypasses the outboxes, where the notice could delay records and requests.
 func (c *Cluster) sendNotice() {
 	c.mu.Lock()

@@ -22,7 +22,8 @@ type Path struct {
 	Loss       float64       // loss probability, 0 to 1; connections retransmit after 200 ms
 }
 
-// packetMax is the largest UDP payload in an Ethernet frame. Larger packets are lost, as many networks drop fragments.
+// packetMax is the largest UDP payload in an Ethernet frame. Larger packets are lost, as many networks drop fragments,
+// unless the Path has a larger MTU.
 const packetMax = 1472
 
 // retransmit is the delay that each loss adds on a connection.
@@ -84,7 +85,7 @@ func (n *Network) routePacket(from netip.Addr, to netip.AddrPort, size int) (*Tr
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	p := n.path(from, to.Addr())
-	if p.Cut || p.CutPackets || size > packetMax || p.tooLarge(size) || n.lost(p) {
+	if p.Cut || p.CutPackets || size > max(packetMax, p.MTU) || p.tooLarge(size) || n.lost(p) {
 		return nil, 0
 	}
 	return n.nodes[to], n.delay(p)

@@ -35,6 +35,8 @@ const (
 	Ask       Kind = 9  // nonce, subject, argument
 	Answer    Kind = 10 // nonce, error text (if any), body
 	Removed   Kind = 11 // the sender's configuration no longer lists the receiver
+	Fragment  Kind = 12 // number of the transfer, index, count, flags, body; a part of a message that exceeds a packet
+	Receipt   Kind = 13 // number of the transfer, index of the first missing fragment, which later ones have arrived
 )
 
 // NeedsTCP reports whether anti-entropy would not repair the loss of such a message.
@@ -42,8 +44,19 @@ func (k Kind) NeedsTCP() bool {
 	return k == KeyChange || k == Ask || k == Answer
 }
 
-// FeatureDeltas is CapabilityStateDeltas as a bit of a hello, which can arrive before its sender's state.
-const FeatureDeltas = 1
+// IsFragmentOrReceipt reports whether an encoded message is of one of these two kinds.
+func IsFragmentOrReceipt(b []byte) bool {
+	return len(b) > 2 && (Kind(b[2]) == Fragment || Kind(b[2]) == Receipt)
+}
+
+// The features of a hello's sender. A hello can arrive before its sender's state.
+const (
+	FeatureDeltas    = 1 // CapabilityStateDeltas
+	FeatureFragments = 2 // The sender reassembles fragments.
+)
+
+// flagRepeated marks a fragment that is sent again. The receiver answers each with a receipt.
+const flagRepeated = 1
 
 // Message has the fields of all kinds.
 type Message struct {
@@ -60,6 +73,9 @@ type Message struct {
 	Text              string
 	Subject, Argument string
 	Body              []byte
+	Index, Count      uint64 // of fragments
+	Flags             uint8  // of a fragment
+	Arrived           uint64 // Bit i of a receipt says that the fragment Index+i has arrived.
 
 	Signature     []byte        // by the sender, over the receiver and all preceding bytes
 	Signed        int           // the number of bytes that Signature covers
@@ -75,7 +91,7 @@ func (m *Message) NeedsSignature() bool {
 		return slices.ContainsFunc(m.Records, func(r record.Record) bool { return r.TTL.Bounded })
 	case Digest:
 		return m.Nonce != 0
-	case Hello, Want, Notice:
+	case Hello, Want, Notice, Fragment, Receipt:
 		return false
 	default:
 		return true
@@ -157,5 +173,15 @@ func (m *Message) fields(w *wire.Codec) {
 		w.Uvarint(&m.Nonce)
 		wire.String(w, &m.Text, wire.MaxErrorText)
 		wire.String(w, &m.Body, wire.MaxPacked)
+	case Fragment:
+		w.Uvarint(&m.Nonce)
+		w.Uvarint(&m.Index)
+		w.Uvarint(&m.Count)
+		wire.Byte(w, &m.Flags)
+		wire.String(w, &m.Body, fragmentSize)
+	case Receipt:
+		w.Uvarint(&m.Nonce)
+		w.Uvarint(&m.Index)
+		w.Uvarint(&m.Arrived)
 	}
 }

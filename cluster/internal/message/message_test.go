@@ -30,6 +30,8 @@ func samples() []*Message {
 		{Kind: KeyChange, From: "n3", Nonce: 8, Op: keyring.Use, Key: []byte("0123456789abcdef")},
 		{Kind: Ask, From: "n3", Nonce: 9, Subject: "checks", Argument: `{"of":"atm"}`},
 		{Kind: Answer, From: "n3", Nonce: 9, Text: "not found", Body: []byte{wire.BodyPlain, '[', ']'}},
+		{Kind: Fragment, From: "n3", Nonce: 1 << 63, Index: 2, Count: 300, Flags: flagRepeated, Body: []byte{1, 2}},
+		{Kind: Receipt, From: "n3", Nonce: 1 << 63, Index: 2, Arrived: 0b110},
 	}
 }
 

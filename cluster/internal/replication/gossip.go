@@ -79,37 +79,51 @@ func (x *Replicator) NextNotice() (packet []byte) {
 	return packet
 }
 
-// packetRepeats is how often a node resends its own record to each peer. Gossip picks peers at random, so a peer that
-// has lost the direct packet could otherwise wait seconds for the next exchange of digests.
-const packetRepeats = 2
+const (
+	// packetRepeats is how often a node resends its own record to each peer. Gossip picks peers at random, so a peer that
+	// has lost the direct packet could otherwise wait seconds for the next exchange of digests.
+	packetRepeats = 2
+	// reminders is how often the node then sends only the record's stamp, at intervals that double from 0.2 s on. The
+	// exchange of digests needs TCP, so nothing else would repair a longer burst of loss while no connection can be opened.
+	reminders = 5
+)
 
-// repeats has this node's records that went out in a packet and are to be sent again.
+// repeats has this node's records that are to be sent again, or of which the peers are to be reminded.
 type repeats map[record.Key]repeat
 
 type repeat struct {
-	left int
-	due  time.Time
+	fitsPacket bool
+	done       int
+	due        time.Time
 }
 
-// schedule replaces the repeats of a record's earlier version. A record that exceeds a packet goes over TCP, and needs none.
+// schedule replaces the repeats of a record's earlier version.
 func (r repeats) schedule(key record.Key, fitsPacket bool, now time.Time) {
-	delete(r, key)
-	if fitsPacket {
-		r[key] = repeat{left: packetRepeats, due: now.Add(membership.TickEvery)}
-	}
+	r[key] = repeat{fitsPacket: fitsPacket, due: now.Add(membership.TickEvery)}
 }
 
-func (r repeats) sendDue(peers map[string]*Peer, now time.Time) {
-	for key, next := range r {
-		if now.Before(next.due) {
+// sendRepeats sends the repeats and reminders that are due. A record that exceeds a packet needs no repeats, because receipts
+// or TCP confirm it. An older release that TCP does not reach gets the record each time: its own failing connections hold
+// back its requests, so a reminder would not help.
+func (x *Replicator) sendRepeats(now time.Time) {
+	for key, r := range x.repeats {
+		if now.Before(r.due) {
 			continue
 		}
-		for _, p := range peers {
-			p.queueRecord(key)
+		isReminder := r.done >= packetRepeats
+		for _, p := range x.Peers {
+			if (r.fitsPacket && !isReminder) || (p.StreamsFail && !p.ReadsFragments()) {
+				p.queueRecord(key)
+			}
 		}
-		r[key] = repeat{left: next.left - 1, due: now.Add(membership.TickEvery / 2)}
-		if next.left == 1 {
-			delete(r, key)
+		if e := x.Store.Entries[key]; e != nil && isReminder {
+			x.notices[key] = e.Stamp
+		}
+		r.done++
+		r.due = now.Add(membership.TickEvery<<(r.done-1) - membership.TickEvery/2) // Half a tick early, so that no tick is missed.
+		x.repeats[key] = r
+		if r.done == packetRepeats+reminders {
+			delete(x.repeats, key)
 		}
 	}
 }

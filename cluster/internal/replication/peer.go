@@ -21,6 +21,13 @@ type Peer struct {
 	Skew      time.Duration // its wall clock minus this node's
 	Rejection string        // why it rejects this node; empty if it does not
 
+	Requesting  bool // A message of QueueMessage is on its way over TCP, and the next one must wait.
+	Streams     int  // the number of other messages that are on their way over TCP
+	StreamsFail bool // The last of those has failed, or was late.
+
+	Assembly message.Assembly      // of the fragments that it sends
+	Receipts chan *message.Message // its receipts for the fragments that this node sends
+
 	replica           *replica
 	leftBeforeRestart bool                // its previous incarnation left gracefully
 	digest            []record.Stamp      // entries of its digest that are still missing locally
@@ -30,6 +37,7 @@ type Peer struct {
 	helloSentAt       time.Time
 	hellos            int            // hellos sent to it since the synchronisation began
 	round             uint64         // nonce of its last hello
+	features          uint8          // of its last hello
 	stateSent         record.Version // of this node's whole state, as last sent to it
 	stateSentAt       time.Time
 	out               outbox
@@ -48,8 +56,9 @@ type outbox struct {
 	statesAfter map[string]record.Version // by node: the version of its state that the peer has
 }
 
+// empty ignores the requests in messages, whose callers wait for the answers themselves.
 func (o *outbox) empty() bool {
-	return !o.hello && len(o.hellosToAnswer)+len(o.want)+len(o.records)+len(o.messages)+len(o.statesAfter) == 0
+	return !o.hello && len(o.hellosToAnswer)+len(o.want)+len(o.records)+len(o.statesAfter) == 0
 }
 
 // missingRecord is a record whose stamp has been seen but whose body has not arrived.
@@ -132,8 +141,8 @@ func (p *Peer) inTransit(s record.Stamp, now time.Time) bool {
 // WakeWorker signals Wake.
 func (p *Peer) WakeWorker() { async.Signal(p.Wake) }
 
-// IsFlushed reports that nothing waits to be sent.
-func (p *Peer) IsFlushed() bool { return !p.sending && p.out.empty() }
+// IsFlushed reports that nothing but requests waits to be sent.
+func (p *Peer) IsFlushed() bool { return !p.sending && p.Streams == 0 && p.out.empty() }
 
 // IsQueueFull reports that QueueMessage would drop a message.
 func (p *Peer) IsQueueFull() bool { return len(p.out.messages) >= maxQueuedMessages }
@@ -142,6 +151,9 @@ func (p *Peer) IsQueueFull() bool { return len(p.out.messages) >= maxQueuedMessa
 func (p *Peer) NeedsTCP(now time.Time) bool {
 	return p.MissedPings(3, now) || (p.Alive && p.hellos > 2)
 }
+
+// ReadsFragments reports whether a live peer has said in its last hello that it reassembles fragments.
+func (p *Peer) ReadsFragments() bool { return p.Alive && p.features&message.FeatureFragments != 0 }
 
 // MissingFor is how long an advertised record of the peer has failed to arrive. The time before the peer joined does
 // not count, because the records of a peer that is down or not trusted are not fetched.

@@ -11,6 +11,7 @@ import (
 	"rhid/cluster/internal/events"
 	"rhid/cluster/internal/identity"
 	"rhid/cluster/internal/membership"
+	"rhid/cluster/internal/message"
 	"rhid/cluster/internal/overrides"
 	"rhid/cluster/internal/record"
 )
@@ -46,6 +47,9 @@ type Settings struct {
 	Wall    func() time.Time
 	Starts  uint64 // how often this node has started, including this start
 
+	// HidesFragments leaves FeatureFragments out of this node's hellos, as older releases do.
+	HidesFragments bool
+
 	// Parse reads the body of a state, a delta or an intent. It runs within Unlocked.
 	Parse func(r *record.Record, text []byte) (any, error)
 	// Unlocked runs slow work while other callers may use the Replicator.
@@ -75,6 +79,7 @@ type Replicator struct {
 	Queue *memberlist.TransmitLimitedQueue
 
 	sequence      uint64
+	transfers     uint64 // the number of the last message that was sent as fragments
 	ownText       []byte // JSON of the state that was published last; nil after a delta
 	compactFailed bool   // the deltas add up to a state that is too large; retrying is futile
 	ownReport     *PeerReport
@@ -92,7 +97,7 @@ func New(s Settings) *Replicator {
 	incarnation := s.Starts<<record.StartCountShift | uint64(s.Random.Uint32())
 	shared := &replica{Settings: s, Peers: map[string]*Peer{}, Incarnation: incarnation, self: s.Members.Self}
 	return &Replicator{
-		replica: shared, Sync: newSync(shared),
+		replica: shared, Sync: newSync(shared), transfers: incarnation,
 		Queue:   &memberlist.TransmitLimitedQueue{RetransmitMult: gossipMult, NumNodes: s.Members.Size},
 		repeats: repeats{}, notices: map[record.Key]record.Stamp{}, missing: map[record.Key]missingRecord{},
 	}
@@ -100,7 +105,7 @@ func New(s Settings) *Replicator {
 
 // AddPeer adds a peer that membership.Table.SetNodes has returned as new.
 func (x *Replicator) AddPeer(member *membership.Peer) *Peer {
-	p := &Peer{Peer: member, Wake: make(chan struct{}, 1), replica: x.replica}
+	p := &Peer{Peer: member, Wake: make(chan struct{}, 1), Receipts: make(chan *message.Message, message.Window), replica: x.replica}
 	x.Peers[member.Node.Name] = p
 	return p
 }
@@ -153,7 +158,7 @@ func (x *Replicator) IsSettling() bool { return x.Sync.Certainty == Settling }
 // Step repeats the overdue requests and transmissions.
 func (x *Replicator) Step(now time.Time) {
 	x.fetchMissing(now)
-	x.repeats.sendDue(x.Peers, now)
+	x.sendRepeats(now)
 	x.Sync.sendHellos(now)
 	x.verifyTTLs(now)
 	if !x.PeersReadDeltas() {

@@ -33,7 +33,7 @@ func (x *Replicator) dequeue(p *Peer, now time.Time) *message.Message {
 		m := &message.Message{Kind: message.Records, Records: x.recordsAfter(node, o.statesAfter[node])}
 		delete(o.statesAfter, node)
 		return m
-	case len(o.messages) > 0:
+	case len(o.messages) > 0 && !p.Requesting:
 		m := o.messages[0]
 		o.messages = o.messages[1:]
 		return m
@@ -63,7 +63,10 @@ func (x *Replicator) dequeue(p *Peer, now time.Time) *message.Message {
 func (x *Replicator) hello() *message.Message {
 	m := &message.Message{Kind: message.Hello, Nonce: x.Sync.nonce, Sum: x.Store.Sum()}
 	if own := x.StateOf(x.self); own != nil && own.ReadsDeltas() {
-		m.Features = message.FeatureDeltas
+		m.Features |= message.FeatureDeltas
+	}
+	if !x.HidesFragments {
+		m.Features |= message.FeatureFragments
 	}
 	return m
 }
@@ -102,3 +105,9 @@ func (x *Replicator) Digest(nonce uint64) *message.Message {
 // PacketLimit returns the largest message size that fits a packet with memberlist's headers, the label and
 // encryption. A larger broadcast would stay queued for ever.
 func (x *Replicator) PacketLimit() int { return 1250 - len(x.IDs.Cluster) }
+
+// BeginTransfer begins to send an encoded message as fragments.
+func (x *Replicator) BeginTransfer(b []byte) *message.Transfer {
+	x.transfers++
+	return message.NewTransfer(x.transfers, b)
+}
