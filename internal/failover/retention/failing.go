@@ -34,6 +34,9 @@ const (
 type portHealth struct {
 	stalledSince time.Time // Some connection has been stalled since then. It is zero if none is.
 	failedAt     time.Time // The port was last seen to fail then. It is zero if a connection has worked since.
+
+	failingSince      time.Time // The port has failed again and again since then, and no connection has worked.
+	failedWhileActive bool      // This node was the active node at that time.
 }
 
 // Skips has, for some TCP ports of some VIPs, the chain members that must not get their packets. See forward.VIP.Skip.
@@ -44,7 +47,7 @@ func (s *Service) WatchesClients() bool {
 	return s != nil && s.role == cluster.ChainRetaining && s.mayHaveConnections()
 }
 
-// ObserveClients takes a report of the client watch, and reports whether a port has begun or ceased to fail. The reports
+// ObserveClients takes a report of the client watch, and reports whether the failing ports may have changed. The reports
 // from the time before a withdrawal count too, so that the first packet after a black hole's failover gets a reset.
 func (s *Service) ObserveClients(vip netip.Prefix, report clientwatch.Report, now time.Time) (changed bool) {
 	if s == nil {
@@ -65,7 +68,8 @@ func (s *Service) ObserveClients(vip netip.Prefix, report clientwatch.Report, no
 		} else {
 			s.ports[key] = health
 		}
-		if health.isFailing(now) != old.isFailing(now) {
+		excusedPortFailsAgain := health.failedAt.After(old.failedAt) && !health.failedWhileActive && !slices.Contains(s.failing, key)
+		if health.isFailing(now) != old.isFailing(now) || excusedPortFailsAgain {
 			changed = true
 		}
 	}
@@ -84,15 +88,23 @@ func (s *Service) nextHealth(health portHealth, counts *clientwatch.PortReport, 
 	// An active node is watched only while it is suspected, and may see little of a client before it steps down.
 	// Less evidence will do there, because it has no effect unless the service moves.
 	suspected := s.role == cluster.ChainActive
-	stallLasts := counts.Stalled > 0 && (suspected || now.Sub(health.stalledSince) >= timing.ClientFailure)
+	wait := lostRepliesTime
+	if counts.Unacknowledged > 0 {
+		wait = timing.ClientFailure
+	}
+	stallLasts := counts.Stalled > 0 && (suspected || now.Sub(health.stalledSince) >= wait)
 	isOnlyConnection := s.connections == 1 && !s.incomplete
 	// One stalled connection among others may be its client's fault, unless this host ignores it.
 	stalls := stallLasts && (counts.Stalled >= minStalled || isOnlyConnection || counts.Unacknowledged > 0)
 	hostDrops := counts.Unanswered >= minStalled || (counts.Unanswered > 0 && suspected)
 	switch {
 	case counts.Working > 0:
-		health.failedAt = time.Time{}
+		health = portHealth{stalledSince: health.stalledSince}
 	case stalls || hostDrops:
+		if !health.isFailing(now) {
+			health.failingSince = now
+			health.failedWhileActive = suspected
+		}
 		health.failedAt = now
 	}
 	return health
@@ -112,7 +124,7 @@ func (s *Service) updateFailing(plan *services.Decision) {
 	var failing []cluster.FailingPort
 	if s.role.IsMember() && !elected {
 		for key, health := range s.ports {
-			if s.view.Within(health.failedAt, skipTime) {
+			if s.view.Within(health.failedAt, skipTime) && !s.isExcusedByRouters(health) {
 				failing = append(failing, key)
 			}
 		}

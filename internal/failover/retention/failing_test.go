@@ -8,7 +8,6 @@ import (
 	"rhid/announce"
 	"rhid/cluster"
 	"rhid/internal/clientwatch"
-	"rhid/internal/failover/timing"
 	"rhid/services"
 )
 
@@ -44,9 +43,9 @@ func TestOnlyAPortWhoseConnectionsFailIsGivenUp(t *testing.T) {
 		"the host drops the port":       {9, portReport{Stalled: 1, Unacknowledged: 1}, time.Second, []uint16{443}},
 		"it drops several segments":     {9, portReport{Unanswered: 2}, clientwatch.Interval, []uint16{443}},
 		"it drops one stray segment":    {9, portReport{Unanswered: 1}, time.Minute, nil},
-		"the replies are lost":          {9, portReport{Stalled: 2}, time.Second, []uint16{443}},
-		"the only client's are lost":    {1, portReport{Stalled: 1}, time.Second, []uint16{443}},
-		"only for a moment":             {9, portReport{Stalled: 6}, timing.ClientFailure, nil},
+		"the replies are lost":          {9, portReport{Stalled: 2}, 2 * time.Second, []uint16{443}},
+		"the only client's are lost":    {1, portReport{Stalled: 1}, 2 * time.Second, []uint16{443}},
+		"only for a moment":             {9, portReport{Stalled: 6}, lostRepliesTime, nil},
 		"one client among quiet ones":   {9, portReport{Stalled: 1}, time.Minute, nil},
 		"one branch among working ones": {9, portReport{Stalled: 5, Working: 1, Unanswered: 5}, time.Minute, nil},
 		"only new connections fail":     {9, portReport{Failed: 9, Refused: 9, Ignored: true}, time.Minute, nil},
@@ -81,7 +80,7 @@ func TestFailureBeforeTheWithdrawalIsPublishedWithIt(t *testing.T) {
 
 func TestFailureIsForgottenWhenTheNodeIsElectedAgain(t *testing.T) {
 	f := newRetaining(6)
-	f.watch(portReport{Stalled: 6}, time.Second)
+	f.watch(portReport{Stalled: 6}, 2*time.Second)
 	expect(t, "after the black hole", f.failingPorts(), []uint16{443})
 
 	f.in.Plan.Verdict = services.Announce
@@ -93,14 +92,14 @@ func TestFailureIsForgottenWhenTheNodeIsElectedAgain(t *testing.T) {
 func TestFailingPortIsTriedAgain(t *testing.T) {
 	f := newRetaining(6)
 	stalled := portReport{Stalled: 6}
-	f.watch(stalled, time.Second)
+	f.watch(stalled, 2*time.Second)
 	f.watch(portReport{}, skipTime-time.Second)
 	expect(t, "while no packet comes", f.failingPorts(), []uint16{443})
 	expect(t, "wake-up", f.v.Deadline(), f.v.Now.Add(time.Second))
 	f.advance(time.Second)
 	expect(t, "afterwards", f.failingPorts(), nil)
 
-	expect(t, "changed by the next failure", f.watch(stalled, time.Second), true)
+	expect(t, "changed by the next failure", f.watch(stalled, 2*time.Second), true)
 	expect(t, "then", f.failingPorts(), []uint16{443})
 	expect(t, "changed by a working connection", f.watch(portReport{Working: 1}, clientwatch.Interval), true)
 	expect(t, "at last", f.failingPorts(), nil)

@@ -39,6 +39,7 @@ type Service struct {
 	failing []cluster.FailingPort              // this node's, as they are published
 	elected bool                               // the last election has chosen this node
 	skips   Skips                              // from the failing ports of the peers
+	lan     lanTrouble
 
 	publishedCount int
 	publishedAt    time.Time

@@ -1,0 +1,32 @@
+package evidence
+
+import (
+	"testing"
+	"time"
+
+	"rhid/internal/failover/observed"
+	"rhid/internal/pathprobe"
+)
+
+func TestLANIsInTrouble(t *testing.T) {
+	const all = port80 | pathprobe.Echo
+	served := inTurn(steady("a2"), connect("a2"))
+	vipIsLost := pathLost(pathprobe.ServiceResult{Lost: all})
+	gateway := func(result pathprobe.Result) step {
+		return func(w *world) {
+			w.net.ApplyGatewayProbe(pathprobe.Target{Kind: pathprobe.GatewayToSite, VIP: firstVIP()}, result)
+		}
+	}
+	gatewayWorks := gateway(pathprobe.Result{Nodes: []string{"a1"}})
+	gatewayFails := gateway(pathprobe.Result{Lost: true})
+	routesGo := func(w *world) { w.net.WayOut(firstVIP()).Routes = observed.Gap{Began: w.node.Now} }
+	check(t, (*world).LANIsInTrouble,
+		when("all is well", false, served, gatewayWorks),
+		when("only the VIP is lost", false, served, vipIsLost),
+		when("the gateway fails", true, served, gatewayWorks, gatewayFails),
+		when("… and is replaced", false, served, gatewayWorks, gatewayFails, gatewayWorks),
+		when("the OSPF routes go", true, with(viaKernel), served, wait(time.Second), routesGo),
+		when("the router stalls", true, served, says("a3", losing), newFirewall, vipIsLost),
+		when("… but a neighbour reaches the VIP", false, served, says("a3", reaching("a2")), newFirewall, vipIsLost),
+	)
+}
