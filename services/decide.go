@@ -57,6 +57,7 @@ func (d *decider) decideService(s Service) Decision {
 	} else if !s.PerSite {
 		o.applySiteSwitches(candidates)
 	}
+	passOverBlockedStandbys(candidates)
 	groups := electionGroups(s, candidates)
 	served := bestFitness(candidates) >= Trial
 	for _, group := range groups {
@@ -161,7 +162,7 @@ func (d *decider) electActiveNodes(s Service, group []Candidate, served bool) in
 			asked++
 		}
 		if c.isEligible() {
-			if ranks.hasRoomFor(c) && c.Fitness >= leastFitness && !outranked {
+			if ranks.hasRoomFor(c) && c.Fitness >= leastFitness && !outranked && !c.isPassedOver() {
 				ranks.elect(c)
 			} else {
 				c.explainDefeat(&group[0], describeWinners(group[:i]))
@@ -189,6 +190,9 @@ func (c *Candidate) usesCapacity() bool {
 // explainDefeat gives a node the reason why it was not elected. best is the first candidate, and elected names the winners.
 func (c *Candidate) explainDefeat(best *Candidate, elected string) {
 	switch {
+	case c.isPassedOver() && !best.Chosen:
+		c.Reason.Evidence = "its last standby probe showed that it would not accept clients, so it leaves them to another site; " +
+			"after the repair, rhid switch tries it"
 	case c.Fitness != Ready: // The node's own reason explains its lower fitness.
 		c.Reason = c.Reason.and(elected)
 	case c.preference < best.preference:

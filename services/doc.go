@@ -41,7 +41,7 @@
 //   - Ready: healthy and eligible.
 //   - Trial: in hold-down after recovering or flapping; or degraded, under
 //     maintenance or overloaded; or a link with effect standby is down. A standby
-//     that is known to be blocked is Trial too, and comes after all the others.
+//     that is known to be blocked is Trial too, and is elected only if no other node is.
 //   - Drained: an operator drained the node, its site or the service on it; the
 //     daemon is stopping; or the node was removed from the order.
 //   - Stuck: healthy but unable to advertise. It has fewer sessions than

@@ -139,6 +139,7 @@ type Candidate struct {
 	takesBack     bool   // it undoes a move that has failed
 	atCapacity    bool   // it has no capacity left for this service
 	comesLast     bool   // it is blocked, so it loses against a node of equal fitness
+	isUnneeded    bool   // it is blocked, and another node is fit
 	incumbent     bool   // it is active, and wins against a node of equal fitness
 }
 

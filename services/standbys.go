@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// These rules choose among the standbys, so that a service does not have to move a second time. Neither moves a service by itself.
+// These rules choose among the standbys, so that a service does not have to move a second time. None moves a service by itself.
 
 // IsBlocked reports that the node is a standby which is known not to accept the service's clients.
 func (c Candidate) IsBlocked() bool { return c.state.Blocked && !c.state.Announcing }
@@ -26,6 +26,21 @@ func (c *Candidate) demoteIfBlocked() {
 	const why = "its last standby probe showed that it would not accept clients, so the other standbys come first"
 	c.Reason = Reason{Code: CodeBlocked, Evidence: why}
 }
+
+// passOverBlockedStandbys keeps a blocked standby from being elected while another node is fit, even one of another site's election.
+// The standby's route would take clients from that node, and fail them. An operator's pin or traffic shift elects it all the same.
+func passOverBlockedStandbys(all []Candidate) {
+	isFit := func(c Candidate) bool { return c.Fitness >= Trial && !c.comesLast && c.isEligible() }
+	if !slices.ContainsFunc(all, isFit) {
+		return
+	}
+	for i := range all {
+		all[i].isUnneeded = all[i].comesLast
+	}
+}
+
+// isPassedOver reports whether the node is blocked and not needed, and no operator has asked for it.
+func (c *Candidate) isPassedOver() bool { return c.isUnneeded && c.overrideClock == 0 && c.Share == 0 }
 
 // preferRestartedNodes ends the hold-down of a node that has only restarted, if the active node is drained or stops.
 // The service has to move anyway, and a later standby would keep it only until that hold-down ends.

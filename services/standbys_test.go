@@ -21,6 +21,10 @@ func TestBlockedStandbyComesLast(t *testing.T) {
 		{"before a node that has stepped down", "a1=k a2=r", "a2", with(isBlocked, steppedDown("a1")), "[a2:0] announce chosen"},
 		{"before a drained node", "a1=r+ a2=r", "a2", with(isBlocked, withOverrides("drain a1")), "[a2:0] announce chosen"},
 		{"a pin outranks the verdict", "a1=r+ a2=r", "a2", with(isBlocked, withOverrides("pin a2")), "[a2:0] announce pinned"},
+		{"it leaves its site to another", "a1=d a2=r b1=r+", "a2", with(isBlocked, perSite), passedOver},
+		{"also during a failover there", "a1=d a2=r b1=d b2=r", "a2", with(isBlocked, perSite), "[b2:0] withdraw standby-blocked"},
+		{"unless no site can serve", "a1=d a2=r b1=d", "a2", with(isBlocked, perSite), "[a2:0] announce chosen"},
+		{"it fills no vacancy", "a1=d a2=r b1=r+", "a2", with(isBlocked, announcers(2)), passedOver},
 		{"an active node keeps its service", "a2=r+ b1=r", "a2", with(isBlocked), "[a2:0] announce chosen"},
 	} {
 		t.Run(tt.name, tt.run)
