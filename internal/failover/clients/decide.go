@@ -47,6 +47,8 @@ type Loss struct {
 	Ports []uint16
 	// Confirmed means that the loss has lasted for loss_time.
 	Confirmed bool
+	// RouteKeepsFailing means that this node's own probes are lost too, and have been briefly again and again.
+	RouteKeepsFailing bool
 	// Filter is what a filter against probes is known to drop at this VIP, from before the loss.
 	Filter Filter
 	// FilterCameWithService means that the filter was known before this node began to announce.
@@ -208,12 +210,16 @@ func (w *Watch) weighSuspicion(d *Decision, clock *timing.Clock, evidence []clus
 //
 // The service stays if a move would reset a connection or take a working port away, or if the loss has another likely
 // cause: a filter, or another node that shares the traffic. The first client that fails then moves it.
-// Otherwise there is nothing to lose, and the probes alone count.
+// Otherwise there is nothing to lose, and the probes alone count. So they do if the route keeps failing,
+// because each gap is then too short to show that no packet arrives.
 //
 // Without this rule, a filter against probes would move the service, and reset terminals that were merely quiet.
 //
 // Script: quiet-terminals.
 func (w *Watch) staysWhileQuiet(in *Situation) bool {
+	if slices.ContainsFunc(in.Losses, func(loss Loss) bool { return loss.RouteKeepsFailing }) {
+		return false
+	}
 	return w.hasClients() || in.SharesFlows || w.filterExplainsLoss(in)
 }
 

@@ -115,10 +115,13 @@ func (t target) servicePort() cluster.ServicePort {
 // dropsOnlyNewConnections reports that a failing port has a listener, that no new connection to it has completed during the loss,
 // and that its established connections have not failed. An allow list that locks out the probes and a monitor looks the same.
 func (w *Watch) dropsOnlyNewConnections(e cluster.ClientEvidence) bool {
-	v := w.vips[e.VIP]
-	p := v.ports[keyOf(e)]
+	return w.failsOnlyForNewConnections(w.vips[e.VIP], keyOf(e))
+}
+
+func (w *Watch) failsOnlyForNewConnections(v *vip, key clientwatch.Port) bool {
+	p := v.ports[key]
 	connectionsFail := p.seen.stalledConnections.proven || p.seen.streams.oldConnections.stopped
-	return !p.lacksListener() && !connectionsFail && !w.hasNewConnection(v, keyOf(e))
+	return !p.lacksListener() && !connectionsFail && !w.hasNewConnection(v, key)
 }
 
 // onlyNewConnectionsFail reports that dropsOnlyNewConnections holds for every port that does not work, and that the path probes pass.

@@ -113,6 +113,9 @@ func (p *port) beginLoss(loss *Loss, key clientwatch.Port, now time.Time) {
 	}
 	if now.Sub(p.seen.failedAttempts.last) > timing.ClientRetry { // Those attempts failed while the probes passed.
 		p.seen.forgetFailedAttempts()
+		if p.verdict == cluster.ClientsFailing && !p.seen.stalledConnections.proven {
+			p.verdict = p.seen.verdictWithoutFailures()
+		}
 	}
 }
 

@@ -225,3 +225,14 @@ func TestOnlyARecentFailureConfirmsANewLoss(t *testing.T) {
 		}
 	}
 }
+
+func TestOldFailureIsNotPublishedWithANewLoss(t *testing.T) {
+	port := clientwatch.Port{Number: 8583}
+	dropped := period{once, counts{Failed: 1, Ignored: true, Working: 6}}
+	w, clock := watched(service, port, true, dropped, period{time.Minute, counts{Working: 6}})
+	loss := Loss{VIP: address, Ports: []uint16{8583}, Confirmed: true}
+	got := w.Decide(clock, &Situation{Announcing: true, Settled: true, Suspected: service.VIPs, Losses: []Loss{loss}})
+	if len(got.Failed) > 0 {
+		t.Errorf("an attempt that was dropped a minute ago moves the service before the next report: %+v", got)
+	}
+}

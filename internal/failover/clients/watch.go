@@ -1,6 +1,7 @@
 package clients
 
 import (
+	"maps"
 	"net/netip"
 	"slices"
 	"time"
@@ -114,9 +115,26 @@ func (w *Watch) Observe(address netip.Prefix, r clientwatch.Report, now time.Tim
 	if v == nil {
 		return false
 	}
+	failing := w.describeFailures(v)
 	factsChanged := w.record(v, &r, now)
 	verdictsChanged := w.renewVerdicts(v, now)
-	return factsChanged || verdictsChanged
+	return factsChanged || verdictsChanged || !maps.Equal(failing, w.describeFailures(v))
+}
+
+// failure has the facts about a failing port by which isMoveFutile decides, besides the verdict.
+type failure struct{ onlyNewConnections, isSteady, othersHaveWorked bool }
+
+func (w *Watch) describeFailures(v *vip) (failures map[clientwatch.Port]failure) {
+	for key, p := range v.ports {
+		if p.verdict != cluster.ClientsFailing {
+			continue
+		}
+		if failures == nil {
+			failures = map[clientwatch.Port]failure{}
+		}
+		failures[key] = failure{w.failsOnlyForNewConnections(v, key), p.hasSteadyAttempts(), w.hasWorked}
+	}
+	return failures
 }
 
 // Sampled reports whether every VIP has had a report.
