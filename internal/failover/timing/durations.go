@@ -35,6 +35,8 @@ const (
 	LossConfirm = 300 * time.Millisecond
 	// LossNoticed is how long probes go unanswered before they are reported lost, unless loss_time is shorter.
 	LossNoticed = 500 * time.Millisecond
+	// LossNoticedAtRest is how long that takes from the start of a fault: a probe interval at rest comes on top.
+	LossNoticedAtRest = LossNoticed + 250*time.Millisecond
 	// RecoveryNoticed is how long peers may go on reporting a loss that has ended: a probe interval at rest, and gossip.
 	RecoveryNoticed = 750 * time.Millisecond
 	// ClientSample is how long a step-down waits for the first sample of the clients.
@@ -51,6 +53,10 @@ const (
 	ClientSilence = 20 * time.Second
 	// ClientCounts is how often the counts behind an unchanged verdict are gossiped.
 	ClientCounts = 30 * time.Second
+	// GapMemory is how long something that has failed briefly must work before its gaps no longer add up.
+	GapMemory = 30 * time.Second
+	// OutagePause is how long a service that keeps failing must work before its alarm ends.
+	OutagePause = 8 * time.Second
 	// HintRefute is how long after a hint a probe result is known to be newer than the hint.
 	HintRefute = time.Second
 	// HintLifetime is how long a hint alone keeps a live node from being elected.

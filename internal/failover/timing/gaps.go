@@ -1,0 +1,53 @@
+package timing
+
+import "time"
+
+// Gaps adds up the failures of something that keeps returning, each of which may be too brief for a rule to act on.
+// The zero value has none.
+type Gaps struct {
+	scale   GapScale
+	since   time.Time     // when the present gap was noticed; zero if there is none
+	ignored bool          // The present gap does not count.
+	sum     time.Duration // of the earlier gaps
+	endedAt time.Time     // when the last of those ended
+}
+
+// GapScale says for how much one gap counts.
+type GapScale struct {
+	Unnoticed time.Duration // how long a gap lasts before it is noticed
+	Longest   time.Duration // No gap counts for more, so that one long failure is not taken for many.
+}
+
+// Track records whether a gap is going on. The sum is forgotten when no gap has come for GapMemory.
+func (g *Gaps) Track(c *Clock, goesOn bool, scale GapScale) {
+	g.scale = scale
+	wentOn := !g.since.IsZero()
+	if wentOn && goesOn {
+		return
+	}
+	if wentOn && !g.ignored {
+		g.sum += min(scale.Unnoticed+c.Now.Sub(g.since), scale.Longest)
+		g.endedAt = c.Now
+	}
+	if c.Elapsed(g.endedAt, GapMemory) {
+		g.Forget()
+	}
+	g.ignored = false
+	c.TrackSince(&g.since, goesOn)
+}
+
+// HasAny reports whether some earlier gap is still remembered.
+func (g *Gaps) HasAny() bool { return g.sum > 0 }
+
+// Ignore leaves the present gap out of the sum.
+func (g *Gaps) Ignore() { g.ignored = true }
+
+// Forget discards the present gap and the earlier ones.
+func (g *Gaps) Forget() { *g = Gaps{scale: g.scale, since: g.since, ignored: true} }
+
+// Reach reports whether the gaps add up to a limit, including the present one.
+func (g *Gaps) Reach(c *Clock, limit time.Duration) bool {
+	missing := limit - g.sum
+	presentMaySuffice := missing <= g.scale.Longest && !g.ignored
+	return missing <= 0 || (presentMaySuffice && c.Elapsed(g.since, missing-g.scale.Unnoticed))
+}
