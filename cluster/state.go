@@ -92,7 +92,7 @@ type ServiceState struct {
 	// A port at which no client has been seen has no entry, unless it has a Symptom.
 	SpotChecks []SpotCheck `json:"spot_checks,omitempty"`
 	// NoListener lists the service's ports on which no socket listens on the sender's host (an observation).
-	// The sender looks only while some Path is Closed or Proxied.
+	// The sender looks only while some Path is Closed or Proxied, or at the ports of its spot checks.
 	NoListener []uint16 `json:"no_listener,omitempty"`
 	// Listens means that a socket listens on each of the service's ports (an observation). Like NoListener, it is
 	// set only while some Path is Closed or Proxied.

@@ -35,7 +35,7 @@ const (
 	// Look is a cheap watch that may stay on for ever. It counts a small sample of a busy port's clients, and all of a quiet
 	// port's. After the first report, a VIP gets one only while it has clients, once more when they have gone, when a
 	// Listener changes, and every few seconds while service probes arrive.
-	// A report has neither Before nor Connections, and path probes are not seen.
+	// A report has no Before, has Connections only beside TCP attempts that fail, and does not see path probes.
 	Look
 )
 

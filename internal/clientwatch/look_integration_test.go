@@ -38,7 +38,11 @@ func TestLookTellsWhichFailingPortIsConnected(t *testing.T) {
 		r.watch(vip, Look, web, other)
 		r.attempt(vip, 80)
 		r.attempt(vip, 81)
-		got := r.until(vip, func(report Report) bool { return report.Ports[web].Failed > 0 && report.Ports[other].Failed > 0 }).Ports
+		report := r.until(vip, func(report Report) bool { return report.Ports[web].Failed > 0 && report.Ports[other].Failed > 0 })
+		if !report.Connections {
+			t.Error("the report does not say that the VIP has a connection")
+		}
+		got := report.Ports
 		if !got[web].Connected || got[other].Connected {
 			t.Errorf("want only port 80 connected, got %+v", got)
 		}

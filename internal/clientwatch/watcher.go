@@ -146,6 +146,7 @@ func (r Report) including(earlier Report) Report {
 		sum.Misaddressed += before.Misaddressed
 		sum.Silent += before.Silent
 		sum.Connected = sum.Connected || before.Connected
+		r.Connections = r.Connections || (earlier.Connections && before.hasLosses())
 		sum.Ignored = sum.Ignored || before.Ignored
 		sum.Direct = sum.Direct || before.Direct
 		r.Ports[port] = sum
@@ -221,6 +222,10 @@ func (v *vip) report() Report {
 	report := Report{
 		Ports: make(map[Port]PortReport, len(v.ports)), Packets: v.packets, Connections: v.connections,
 		Senders: v.senders, Before: v.before, Heard: v.heard,
+	}
+	if v.mode == Look && hasLostTCPAttempts(v) {
+		isUnsearched := v.connectedPorts == nil
+		report.Connections = isUnsearched || len(v.connectedPorts) > 0 || v.passesOnConnections
 	}
 	v.senders = nil
 	v.before = nil

@@ -1,6 +1,7 @@
 // Package spotcheck judges the clients of the ports that no service probe speaks for: a port whose probes have never passed
 // or are lost, a UDP port, and every port of a full server or of the last running node. Its verdicts are gossiped, and they
-// give the service its state and its alarms. No failover rule reads them, so no client and no SYN flood can move a service by them.
+// give the service its state and its alarms. The failover rules read only [Checks.LockedOut], which no scanner and no SYN flood
+// can bring about beside a connection.
 //
 // # Terms
 //
@@ -54,6 +55,8 @@ type Gap struct {
 	OthersPass bool
 	// Watched is the failover rules' own verdict on the port's clients. They have one only while probes are lost.
 	Watched cluster.ClientVerdict
+	// HasFailed means that this node has stepped down for the clients of this port.
+	HasFailed bool
 	// Full means that a health check finds the server of this TCP port full, so that a handshake shows nothing.
 	Full bool
 	// MayHang means that this check cannot tell a full server from a hung one.
@@ -65,12 +68,14 @@ type Checks struct {
 	ports     map[Target]*port
 	losses    map[netip.Prefix]*loss
 	published []cluster.SpotCheck
+	lockedOut []cluster.SpotCheck
 }
 
 // Update sets the service's gaps, and renews the verdicts. What was seen of any other port is forgotten.
 func (c *Checks) Update(clock *timing.Clock, gaps []Gap) {
 	if len(gaps) == 0 {
 		c.ports = nil
+		c.lockedOut = nil
 		c.published = nil
 		return
 	}
@@ -90,6 +95,7 @@ func (c *Checks) Update(clock *timing.Clock, gaps []Gap) {
 			all = append(all, p.check)
 		}
 	}
+	c.findLockouts(clock, gaps)
 	order := append(cluster.ClientVerdicts(), "")
 	slices.SortStableFunc(all, func(a, b cluster.SpotCheck) int {
 		return cmp.Compare(slices.Index(order, a.Verdict), slices.Index(order, b.Verdict))
@@ -120,8 +126,9 @@ func (c *Checks) Observe(vip netip.Prefix, r *clientwatch.Report, now time.Time)
 		}
 		clock := timing.At(now)
 		verdict := p.judge(&clock, l)
+		isLockedOut := c.isLockedOut(&clock, p)
 		isDueSooner := timing.Earliest(clock.Deadline(), p.deadline) != p.deadline
-		if isFirst || isDueSooner || p.lacksListener != lackedListener || verdict != p.check.Verdict {
+		if isFirst || isDueSooner || p.lacksListener != lackedListener || verdict != p.check.Verdict || isLockedOut != p.wasLockedOut {
 			changed = true
 		}
 	}

@@ -38,6 +38,7 @@ type port struct {
 	workedAt   time.Time // An established connection last carried data then.
 	pacedAt    time.Time // usualPause was last renewed then.
 	usualPause time.Duration
+	rhythm     rhythm // of the completed attempts
 
 	// These are the failures.
 	dropped    failures // The host has refused or ignored these attempts.
@@ -48,18 +49,23 @@ type port struct {
 	// These describe the port at its latest reports.
 	arrivedAt      time.Time // Any packet, of a client or a probe, last arrived then.
 	fullAt         time.Time // The accept queue was last full then.
+	closedSince    time.Time // The port has lacked a listener since then.
 	hasConnections bool
+	vipIsUnused    bool // No port of the VIP had a connection when an attempt last failed here.
 	lacksListener  bool
 
 	check    cluster.SpotCheck // the verdict, as it is published
 	isProven bool              // The verdict is an outage that this port's own counts have shown.
 	deadline time.Time         // when the verdict may change without a report
+
+	wasLockedOut bool // This was the result of isLockedOut at the last Update.
 }
 
 // setGap renews what the probes say. When they are newly lost, the earlier successes no longer show that the port works.
 func (p *port) setGap(gap Gap) {
 	if gap.ProbesLost && !p.gap.ProbesLost {
 		p.completed = series{}
+		p.rhythm = rhythm{}
 		p.workedAt = time.Time{}
 	}
 	p.gap = gap
@@ -80,7 +86,13 @@ func (p *port) record(r *clientwatch.Report, counts *clientwatch.PortReport, now
 	if p.lacksListener && counts.Listener == clientwatch.Listens {
 		p.forgetFailedAttempts()
 	}
+	if !p.lacksListener {
+		p.closedSince = now
+	}
 	p.lacksListener = counts.Listener == clientwatch.NoListener
+	if failed > 0 {
+		p.vipIsUnused = !r.Connections
+	}
 	switch {
 	case counts.Working > 0:
 		p.hasConnections = true
@@ -160,6 +172,7 @@ func (p *port) recordSuccesses(counts *clientwatch.PortReport, now time.Time) {
 	if counts.Completed > 0 {
 		p.completed.add(counts.Completed, now, streamPause)
 		p.unmixed.add(counts.Completed, now, streamPause)
+		p.rhythm.add(now)
 		p.dropped.end(now, &p.unmixed)
 		p.unfinished.end(now, &p.unmixed)
 		p.isProven = false
@@ -242,7 +255,7 @@ func (p *port) hasFailed(clock *timing.Clock, l *loss) bool {
 	now := clock.Now
 	connectionsFail := p.stalls.span() >= minFailureSpan && now.Sub(p.stalls.last) <= failurePause
 	attemptsFail := p.dropped.isLasting(now) || (p.unfinished.isLasting(now) && p.unfinished.repeated)
-	mayBeStrangers := p.hasConnections
+	mayBeStrangers := p.hasConnections && !p.gap.HasFailed
 	if p.gap.ProbesLost && !p.gap.Port.UDP {
 		// The failover rules judge the attempts that the host drops, and know when to wait for the clients of a new active node.
 		awaitsClients := p.gap.Watched == cluster.ClientsUnknown && p.dropped.run.count > 0
@@ -255,15 +268,26 @@ func (p *port) hasFailed(clock *timing.Clock, l *loss) bool {
 // failsBesideConnections reports that new clients fail in a way that working connections do not contradict.
 func (p *port) failsBesideConnections(now time.Time) bool {
 	for _, f := range []*failures{&p.dropped, &p.unfinished} {
-		followsStream := p.completed.isStream() && f.fresh.count >= minStream && f.fresh.first.Sub(p.completed.last) <= streamPause
-		if p.gap.Watched != "" { // The failover rules follow the streams themselves, and more closely.
-			followsStream = false
-		}
+		// While the failover rules watch the port, they follow the streams themselves, and more closely.
+		followsStream := p.gap.Watched == "" && p.followsStream(f)
 		if f.isLasting(now) && (followsStream || p.lacksListener || p.wasFull()) {
 			return true
 		}
 	}
-	return false
+	return p.dropsRegularClients(now)
+}
+
+// dropsRegularClients reports whether clients that used to connect at some pace, however slow, are now dropped instead.
+// The failures must have begun when a client was due, some client must have retransmitted, and no strangers may be known.
+func (p *port) dropsRegularClients(now time.Time) bool {
+	f := &p.dropped
+	mayBeStrangers := p.gap.ProbesLost || !f.repeated || f.between.count > 0
+	return !mayBeStrangers && f.isLasting(now) && p.rhythm.isBrokenBy(f.run.first, now)
+}
+
+// followsStream reports whether a steady stream of new connections has turned into one of failures.
+func (p *port) followsStream(f *failures) bool {
+	return p.completed.isStream() && f.fresh.count >= minStream && f.fresh.first.Sub(p.completed.last) <= streamPause
 }
 
 // wasFull reports whether the accept queue has been full while the attempts failed.

@@ -50,6 +50,27 @@ func (s *series) isStream() bool { return s.count >= minStream && s.span() >= st
 // rate returns the events in a second.
 func (s *series) rate() float64 { return float64(s.count) / max(s.span(), time.Second).Seconds() }
 
+// rhythm is the pace at which events usually come.
+type rhythm struct {
+	last  time.Time
+	pause time.Duration // the longest of the recent pauses; zero until there has been one
+}
+
+func (r *rhythm) add(now time.Time) {
+	switch pause := now.Sub(r.last); {
+	case r.last.IsZero(), pause > maxSuccessLife:
+		*r = rhythm{last: now}
+	case pause >= time.Second: // Events that are closer may be one client's burst.
+		*r = rhythm{last: now, pause: max(pause, r.pause*9/10)}
+	}
+}
+
+// isBrokenBy reports whether the next event is overdue, and whether something else began while it was expected.
+func (r *rhythm) isBrokenBy(began, now time.Time) bool {
+	overdueAt := r.last.Add(max(r.pause*3/2, streamPause))
+	return r.pause > 0 && began.Before(overdueAt) && !now.Before(overdueAt)
+}
+
 // failures follows the attempts that fail in one way.
 type failures struct {
 	run      series // These have failed since the last success. No report counts for more than maxWeight.
