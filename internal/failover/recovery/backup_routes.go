@@ -60,12 +60,14 @@ func (t Tally) isWorseThan(before Tally) bool {
 //
 // Routers may prefer their own site's backup route to any other, even if it is dead. So the route makes way if this site
 // is not served at all, and a peer's usable route has appeared since this node last withdrew. It does so once for each such route.
+// If this host fails its clients, and another node has a backup route that has not failed, one failing port is enough.
 //
 // Without this rule, the site's clients would go to a dead backup although another site could serve them.
 //
 // Script: black-hole-at-backup.
 func (t *transition) mayHideNewerRoute() bool {
-	return t.in.SiteServed == 0 && t.in.OtherRouteAt.After(t.seen.uncoveredAt)
+	hasBetterBackup := t.in.Fault.Arrived && t.in.OtherBackup
+	return (t.in.SiteServed == 0 || hasBetterBackup) && t.in.OtherRouteAt.After(t.seen.uncoveredAt)
 }
 
 // waitBeforeBackupReturns returns how long a failed backup route stays away before it returns as the site's last resort.

@@ -122,6 +122,8 @@ type Evidence struct {
 	// OtherRouteAt is when the newest usable route of a peer appeared, or zero if there is none.
 	// A route is usable if the routers have a path to its node, and that node has not failed.
 	OtherRouteAt time.Time
+	// OtherBackup means that one of those routes is a backup route, which this node's may be hiding.
+	OtherBackup bool
 }
 
 // ConfirmFault records that this node fails its own clients, which needs no further proof.

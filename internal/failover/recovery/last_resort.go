@@ -1,5 +1,7 @@
 package recovery
 
+import "rhid/cluster"
+
 // This file says which node announces when every candidate has stepped down.
 //
 // Capability: step-down.
@@ -13,7 +15,8 @@ func (t *transition) yieldsLastResort() bool {
 //
 // Once every node has been tried, the node whose attempt served most ports is the best. If none served any, the best is
 // the first in the takeover order, to which a fail-back would lead. In any other tie no node yields, so the election
-// keeps the node that was tried last, and no client is reset.
+// keeps the node that was tried last, and no client is reset. Two last resorts that announce in one site share that site's
+// result, so the one at which fewer ports have failed is the better.
 //
 // While a peer is still untried, the results are not compared. In a later round, a node without a route then yields to
 // the node that announces, which keeps its route until the untried peer takes over.
@@ -32,10 +35,20 @@ func (t *transition) hasBetterLastResort() bool {
 	isBetter := func(p Peer) bool {
 		servedMore := p.Served > own.Served
 		neitherServed := p.Served == 0 && own.Served == 0
+		wouldAnnounce := t.in.Role == Active || t.Yields
+		if p.ActiveHere && wouldAnnounce && p.Served == own.Served {
+			servedMore = failsAtFewerPorts(p.FailedPorts, t.FailedPorts)
+			neitherServed = neitherServed && !failsAtFewerPorts(t.FailedPorts, p.FailedPorts)
+		}
 		return p.SteppedDown && p.Tried && (servedMore || (neitherServed && p.Earlier))
 	}
 	hasResult := own.Tried || own.Round > 0
 	return hasResult && t.anyPeer(isBetter)
+}
+
+// failsAtFewerPorts reports whether one node has failed at only some of the ports at which another has.
+func failsAtFewerPorts(one, other cluster.FailedPorts) bool {
+	return len(other) > 0 && other.MayInclude(one...) && !one.MayInclude(other...)
 }
 
 // isUntried reports whether a peer can still make an attempt.
