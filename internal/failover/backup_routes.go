@@ -26,7 +26,18 @@ func (s *service) mayBackUp() bool {
 	node := s.view.Node
 	member := node.Settled() && !s.contact.listens && !node.Stopping && !node.LacksQuorum()
 	able := evidence.MayExport(&s.state) || s.state.Code == services.CodeNoListener
-	return member && able && s.listenersAllowBackup() && !s.leavesFailoverToPeer()
+	return member && able && s.listenersAllowBackup() && !s.leavesFailoverToPeer() && !s.leavesStaleRouteToPeer()
+}
+
+// leavesStaleRouteToPeer decides whether a blocked standby waits for a silent node's route to expire, and offers no backup route.
+//
+// It waits for the routers' hold time, if they have a path to a fit node that announces. That node then gets the clients.
+//
+// Without this rule, the blocked standby would take the silent node's place, and keep its site's clients from a site that serves them.
+//
+// Script: blocked-standby-awaits-stale-route.
+func (s *service) leavesStaleRouteToPeer() bool {
+	return s.blocked && s.evidence.StaleRouteHidesFitNode()
 }
 
 // leavesFailoverToPeer reports that this standby is blocked, and that a fit peer is about to replace the active node.

@@ -83,7 +83,8 @@ func (s *service) askClients(watching bool) (e recovery.Evidence) {
 
 	// 1. Take what the probes of all nodes show. The VIPs in suspected have a loss that this node's route may cause.
 	var suspected []netip.Prefix
-	disturbed := s.evidence.HasLoss() || !s.attempts.Idle() || c.mode == clientwatch.Packets
+	failsUnprobed := len(s.spotChecks.LockedOut()) > 0 || s.evidence.FailingBackup() != ""
+	disturbed := s.evidence.HasLoss() || !s.attempts.Idle() || c.mode == clientwatch.Packets || failsUnprobed
 	if disturbed {
 		e, suspected = s.evidence.ForRecovery(own, &s.plan)
 	}
@@ -131,10 +132,13 @@ func (s *service) askClients(watching bool) (e recovery.Evidence) {
 func (s *service) weighFault(e *recovery.Evidence, own *evidence.Own, missingPorts []uint16, backup string) {
 	c := &s.clients
 	now := s.view.Now
+	lockout, isLockedOut := s.unprobedFault()
 	switch {
 	case s.lacksPredecessorsListener(own, missingPorts):
 		c.decision = clients.Decision{}
 		e.ConfirmFault(recovery.Fault{Reason: nothingListens(missingPorts[0]), Arrived: true}, now)
+	case isLockedOut:
+		e.ConfirmFault(recovery.Fault{Reason: lockout.String() + "; the port works at another node", Arrived: true}, now)
 	case s.evidence.LANFault() != "" && !c.decision.Proven:
 		s.blameRouters(e)
 	case len(c.decision.Failed) > 0:

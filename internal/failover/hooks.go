@@ -19,7 +19,6 @@ type EndedShift struct {
 // advanceShift returns the shift that goes on after an election. A cancelled one stops applying
 // at once, without waiting for the cluster to clear its override.
 func (e *Engine) advanceShift(s *service, d *services.Decision) *services.TrafficShift {
-	s.retention.ObserveLAN(s.evidence.LANIsInTrouble)
 	out := s.shift.Advance(&s.view, shift.Input{
 		Decision: d, Previous: &s.plan, Announcing: s.act.Announcing(), Exported: s.export.Summary.All, PathProbes: e.opts.PathProbes,
 	})

@@ -54,10 +54,7 @@ func (e *Engine) publishService(s *service) {
 			published.Load++
 		}
 	}
-	routeChanged := old.Rank != state.Rank || old.Keeps != state.Keeps || old.Handover != state.Handover || old.Takeover != state.Takeover
-	if routeChanged || old.LastAttempt().Tried != state.LastAttempt().Tried {
-		s.view.Recheck()
-	}
+	s.view.Recheck() // The stages read this node's state as they read a peer's, so they have seen the old one.
 	published.Services[s.view.Name] = state
 	e.effects.State = published
 	e.effects.ChangedServices = append(e.effects.ChangedServices, s.view.Name)
@@ -85,6 +82,9 @@ func (s *service) published(phase Phase) cluster.ServiceState {
 		NeverFailed: s.state.Code == services.CodeFailback && s.fitness.HasNeverFailed(),
 		NoListener:  s.listeners.missing,
 		Listens:     s.listeners.allListen,
+	}
+	if state.NoListener == nil && !state.Listens {
+		state.NoListener = s.spotChecks.ClosedPorts()
 	}
 	if phase >= Withdrawing { // A stopping daemon withdraws its routes, whatever the plan says.
 		state.Announcing = false

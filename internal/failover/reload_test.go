@@ -246,7 +246,7 @@ func TestRouteStaysExportedWhileItsUpdateIsReadBack(t *testing.T) {
 
 // The nodes count the wait for a new service from the first reload, but a reload of long ago cannot have added that service.
 func TestNewServiceWaitsFromARecentReloadOnly(t *testing.T) {
-	for age, want := range map[time.Duration]time.Duration{10 * time.Second: timing.ReloadWait - 10*time.Second, time.Hour: timing.ReloadWait} {
+	for age, want := range map[time.Duration]time.Duration{timing.ReloadWait / 2: timing.ReloadWait / 2, time.Hour: timing.ReloadWait} {
 		r := activeRig(t)
 		r.send(r.changes("peer", func(n *cluster.NodeView) { n.State.Digest = "reloaded" }))
 		r.wait(age)

@@ -111,6 +111,7 @@ func (s *service) status(drills *drill.Runner) status.Service {
 		Exported: s.export.Summary, Refusal: s.export.Refusal, Unreachable: s.evidence.UnreachableSince, Unshared: s.shift.UnsharedSince,
 		Changed: s.alarms.Changed, GroupSplit: s.alarms.GroupSplit, Short: s.alarms.Short, Redundancy: s.alarms.Redundancy,
 	}
+	out.KeepsFailingSince = s.evidence.KeepsFailingSince
 	out.SteppedDownSince = s.alarms.SteppedDownSince
 	out.UndoneSince = s.alarms.UndoneSince
 	out.ClientsSince = s.alarms.ClientsSince

@@ -38,6 +38,7 @@ func (e *Engine) updateRoute(s *service, situation rank.Situation) {
 			HasRoute: e.exports.HasRoute(s.view.Model) && !s.staleLSA.isPending(),
 		}
 		in.Bound, in.BindingKnown = e.exports.Bound(s.view.Model)
+		s.retention.ObserveLAN(s.evidence.LANIsInTrouble)
 		route = s.retention.Adjust(route, in)
 	}
 	if s.trackStaleLSA(route.Action, e.shutdown.phase) {

@@ -3,6 +3,7 @@ package failover
 import (
 	"net/netip"
 	"slices"
+	"time"
 
 	"rhid/cluster"
 	"rhid/internal/clientwatch"
@@ -11,11 +12,11 @@ import (
 )
 
 // This file has the active node look at the clients of the ports that no service probe speaks for. Package spotcheck judges
-// them, for the reports alone. It runs after the election, and nothing that it learns goes back into a rule.
+// them for the reports, after the election. Only one of its results goes back into a rule; see unprobedFault.
 //
 // Capability: reporting.
 
-// spotChecks is the report-only look at the clients of one service.
+// spotChecks is the look at the clients of one service.
 type spotChecks struct {
 	spotcheck.Checks
 
@@ -23,6 +24,8 @@ type spotChecks struct {
 	looks map[netip.Prefix][]clientwatch.Port
 	// answersDue has the UDP ports at which a health check expects an answer.
 	answersDue []uint16
+
+	lockedOutSince time.Time // This host has locked the clients of some port out since then.
 }
 
 // probeReport is what one live node reports about its probes of a VIP.
@@ -59,6 +62,31 @@ func (s *service) updateSpotChecks() {
 		}
 	}
 	s.spotChecks.Update(&s.view.Clock, gaps)
+	s.view.TrackSince(&s.spotChecks.lockedOutSince, len(s.spotChecks.LockedOut()) > 0)
+	if s.spotChecks.lockedOutSince.Equal(s.view.Now) {
+		s.view.Recheck()
+	}
+}
+
+// unprobedFault decides whether an announcer that no other node's probe reaches has a fault for which it must step down.
+//
+// It has if its host has locked the clients of a port out for loss_time (2 s), and that port works at another announcer. The wait
+// lets that announcer report the same fault. If the port's probes are lost, package clients judges the port instead.
+//
+// Without this rule, the last node of a site would keep its route while it drops every client, although another site serves the VIP.
+//
+// Scripts: last-node-of-site-fails, move-to-unprobed-node-is-undone, port-fails-at-both-last-nodes.
+func (s *service) unprobedFault() (check cluster.SpotCheck, found bool) {
+	if !s.view.Elapsed(s.spotChecks.lockedOutSince, s.view.Node.Config().Cluster.LossTime) {
+		return check, false
+	}
+	for _, check := range s.spotChecks.LockedOut() {
+		isWatched := s.watchedVerdict(spotcheck.Target{VIP: check.VIP, Port: clientwatch.Port{Number: check.Port}}) != ""
+		if !isWatched && s.evidence.WorksAtAnotherAnnouncer(cluster.ServicePort{VIP: check.VIP, Port: check.Port}) {
+			return check, true
+		}
+	}
+	return check, false
 }
 
 // sumUpProbes sums up the reports on one VIP.
@@ -113,6 +141,7 @@ func (s *service) appendGaps(gaps []spotcheck.Gap, vip netip.Prefix, reports []p
 			ProbesLost: hasLostProbes(reports, port),
 			OthersPass: slices.ContainsFunc(ports, isProbed),
 			Watched:    s.watchedVerdict(target),
+			HasFailed:  s.attempts.SteppedDown() && slices.Contains(s.attempts.FailedPorts, cluster.ServicePort{VIP: vip, Port: port.Number}),
 			Full:       isFull && !port.UDP,
 			MayHang:    s.health.MayHang(),
 		})
@@ -173,7 +202,7 @@ func (e *Engine) endLooks(s *service) {
 }
 
 // observeForSpotChecks gives a report to the spot checks, and returns what the failover rules may see of it. Of a look, that is
-// only the listeners, so that the rules know no more than if there were no spot checks.
+// only the listeners, because package clients needs a closer watch for its verdicts.
 func (e *Engine) observeForSpotChecks(s *service, vip netip.Prefix, report clientwatch.Report) clientwatch.Report {
 	isLook := s.spotChecks.looks[vip] != nil
 	if (isLook || s.clients.mode == clientwatch.Packets) && s.spotChecks.Observe(vip, &report, e.node.Now) {

@@ -9,6 +9,7 @@ import (
 	"rhid/internal/failover/handover"
 	"rhid/internal/failover/recovery"
 	"rhid/internal/failover/timing"
+	"rhid/services"
 )
 
 // When a site cannot reach the active node, one of its standbys announces a backup route at the worst rank.
@@ -70,6 +71,28 @@ func (s *Service) backupHidesLoss(vip netip.Prefix) bool {
 		}
 	}
 	return peerIsBackup && !s.path(vip).ReturningSince.IsZero()
+}
+
+// FailingBackup decides whether a site counts as dark although its probes are answered.
+//
+// It does if they arrive at its own backup, which has stepped down and whose clients fail, and if the routers have a path to that node.
+// The result is that node's name, or "".
+//
+// Without this rule, the backup would hide for ever that its site cannot reach the active node, and no other node would be tried.
+//
+// Script: failing-backup-hides-no-dark-site.
+func (s *Service) FailingBackup() string {
+	for peer := range s.view.Node.LivePeers {
+		state := peer.Service(s.view.Name)
+		if !state.Backup || state.Code != services.CodeSteppedDown || s.isNeighbour(peer.Name) || !s.view.SameScope(peer) {
+			continue
+		}
+		clientsFail := slices.ContainsFunc(state.SpotChecks, cluster.SpotCheck.IsFailure)
+		if clientsFail && state.Reaches(peer.Name) && s.net.HasPathTo(peer) {
+			return peer.Name
+		}
+	}
+	return ""
 }
 
 // cutOff decides whether this node is cut off, and so no target for a fail-back.

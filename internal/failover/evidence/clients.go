@@ -32,12 +32,14 @@ func (s *Service) ForClients(own *Own, suspected []netip.Prefix) (in clients.Sit
 		if own.Handover.IsBackup() { // A backup route also draws the clients of the ports that worked.
 			loss.Ports = nil
 		}
-		if gateway := s.net.WayOut(vip).Gateway; gateway.Lasts() && s.lanFault != "" {
+		loss.Filter = s.lossVerdicts[vip].knownFilter
+		if gateway := s.gatewayGap(vip); gateway.Lasts() && s.lanFault != "" {
 			lost = true
 			loss.Ports = nil
+			loss.Filter = clients.Filter{} // It does not explain why only the gateway loses the probes.
 			loss.Confirmed = loss.Confirmed || s.view.Elapsed(gateway.Began, s.lossTime()-timing.LossNoticed)
 		}
-		loss.Filter = s.lossVerdicts[vip].knownFilter
+		loss.RouteKeepsFailing = s.lossVerdicts[vip].recurs && s.path(vip).RouteLost()
 		loss.FilterCameWithService = s.lossVerdicts[vip].filterIsInherited
 		loss.LockedOut = s.lossVerdicts[vip].lockedOut
 		untested := own.SteppedDown && s.LacksObserver(vip)

@@ -31,7 +31,7 @@ func TestSharesFlows(t *testing.T) {
 	)
 }
 
-// a2 has put its lost service probes down to a filter, and the clients have failed too. Then the probes pass, and later they are lost again.
+// a2 has put its lost service probes down to a filter, and the clients have failed too. Then the probes pass, and are lost again.
 func TestRepairedFilterExplainsNoLaterLoss(t *testing.T) {
 	self := []string{"a1"}
 	filter := finds(cluster.Path{Nodes: self, Service: cluster.ServiceLost, Port: 80, LostPorts: []uint16{80}, Filtered: true})

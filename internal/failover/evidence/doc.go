@@ -13,9 +13,10 @@
 //  1. judgePeerRoutes: is each peer's route in the routers? (hints.go, silent_host.go)
 //  2. judgeSYNProxy: do the ports' answers prove anything? (listeners.go)
 //  3. judgeVIP: for each VIP, is a loss credible, confirmed, contradicted, and unreachable? (loss.go)
-//  4. countLosses: does any node find the service unreachable? (loss.go)
-//  5. isFiltered: for each VIP, is the loss only a filter against probes? (probe_filter.go)
-//  6. cutOff: is this node's site cut off from the active node? (backup_routes.go)
+//  4. countLosses: does any node find the service unreachable, now or again and again? (loss.go, flapping.go)
+//  5. judgeGateway, judgeLAN: do the routers of this LAN explain a loss? (gateway.go, stalled_router.go)
+//  6. isFiltered: for each VIP, is the loss only a filter against probes? (probe_filter.go)
+//  7. cutOff: is this node's site cut off from the active node? (backup_routes.go)
 //
 // # Verdicts in gossip
 //
@@ -26,7 +27,7 @@
 //	Confirmed     they have been lost for loss_time (step 3)
 //	SoleObserver  a neighbour or this node's router still reaches the VIP (step 3)
 //	Unreachable   nothing explains the loss, and the routes have settled, so nodes may act on it (step 3)
-//	Filtered      the loss lasts although the VIP works (step 5)
+//	Filtered      the loss lasts although the VIP works (step 6)
 //
 // # Files
 //

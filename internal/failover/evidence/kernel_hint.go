@@ -82,6 +82,9 @@ func (j judge) hintFromKernel(peer *cluster.NodeView, sole bool) services.Witnes
 		if current.kernel[vip] == nil {
 			current.kernel[vip] = new(kernelRouteHistory)
 		}
+		if j.isContradictedByProbes(vip, current.kernel[vip], peer.Name) {
+			*current.kernel[vip] = kernelRouteHistory{}
+		}
 		verdict = max(verdict, j.judgeKernelRoute(vip, current.kernel[vip]))
 	}
 	if !awaitedAnswers && j.awaitsOverdueAnswers(peer.Name) {
@@ -100,6 +103,18 @@ func (j judge) hintFromKernel(peer *cluster.NodeView, sole bool) services.Witnes
 		return services.Abstains
 	}
 	return verdict
+}
+
+// isContradictedByProbes decides when the loss of a VIP's kernel route is forgotten.
+//
+// It is if the probes still arrive at the peer HintRefute (1 s) later. Only this host lacks the route then, so its table
+// says nothing about that peer until it has the route again.
+//
+// Without this rule, the old loss would start a takeover when the peer later fails, and the standby would be blamed for the peer's fault.
+//
+// Script: hidden-route-takes-no-blame.
+func (j judge) isContradictedByProbes(vip netip.Prefix, history *kernelRouteHistory, peer string) bool {
+	return slices.Contains(j.path(vip).Nodes, peer) && j.view.Elapsed(history.missingSince, timing.HintRefute)
 }
 
 // isOnlyMissingHere reports that the absence of a live peer's route from this host's table says nothing against that peer.

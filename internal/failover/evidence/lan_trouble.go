@@ -14,6 +14,6 @@ import (
 func (s *Service) LANIsInTrouble() bool {
 	return slices.ContainsFunc(s.view.VIPs(), func(vip netip.Prefix) bool {
 		routerStalls := s.hasSilentRouter(vip) && !s.anySitePeerReports(vip, isAnswered)
-		return routerStalls || s.net.WayOut(vip).Gateway.Lasts() || s.routeGap(vip).Lasts()
+		return routerStalls || s.gatewayGap(vip).Lasts() || s.routeGap(vip).Lasts()
 	})
 }

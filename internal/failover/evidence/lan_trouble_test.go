@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"rhid/internal/failover/observed"
+	"rhid/internal/failover/timing"
 	"rhid/internal/pathprobe"
 )
 
@@ -28,5 +29,16 @@ func TestLANIsInTrouble(t *testing.T) {
 		when("the OSPF routes go", true, with(viaKernel), served, wait(time.Second), routesGo),
 		when("the router stalls", true, served, says("a3", losing), newFirewall, vipIsLost),
 		when("… but a neighbour reaches the VIP", false, served, says("a3", reaching("a2")), newFirewall, vipIsLost),
+	)
+}
+
+func TestNeighbourMustSuspectForAMomentToClearTheRouters(t *testing.T) {
+	routesGo := func(w *world) { w.net.WayOut(firstVIP()).Routes = observed.Gap{Began: w.node.Now} }
+	inGap := inTurn(with(viaKernel), active, wait(time.Second), routesGo)
+	blamesRouters := func(w *world) bool { return w.LANFault() != "" }
+	check(t, blamesRouters,
+		when("the OSPF routes go", true, inGap),
+		when("a neighbour's probes return one by one", true, inGap, says("a2", suspects), wait(timing.LossConfirm-time.Millisecond)),
+		when("its suspicion lasts", false, inGap, says("a2", suspects), wait(timing.LossConfirm)),
 	)
 }

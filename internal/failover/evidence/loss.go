@@ -31,6 +31,10 @@ type lossVerdict struct {
 	filtered     bool // The loss is lasting, and stronger evidence says that the VIP works.
 
 	foreign foreignVerdict
+	gateway gatewayVerdict
+
+	briefLosses timing.Gaps
+	recurs      bool // Those add up, and the probes are lost again.
 
 	// This is what some node has put down to a filter since the probes last passed. It outlasts a move.
 	knownFilter       clients.Filter
@@ -64,6 +68,11 @@ func (j judge) judgeVIP(vip netip.Prefix) {
 	verdict := j.lossVerdicts[vip]
 	verdict.foreign.isDiverted = j.isDiverted(vip)
 	verdict.credible, verdict.confirmed = j.judgeLoss(vip)
+	verdict.recurs = j.keepsRecurring(vip)
+	// A port that is lost again and again is left to the announcer's clients, who have had no time to contradict this loss.
+	routeKeepsFailing := verdict.recurs && j.path(vip).RouteLost()
+	mayBeUnreachable := verdict.confirmed || routeKeepsFailing
+	verdict.confirmed = verdict.confirmed || (verdict.credible && verdict.recurs)
 	unexplained := verdict.credible && !j.own.Serving && !j.leadsToHealthyPeers(vip)
 	j.view.TrackSince(&verdict.unexplainedSince, unexplained)
 	verdict.silentRouter = verdict.credible && j.isBehindSilentRouter(vip)
@@ -71,8 +80,10 @@ func (j judge) judgeVIP(vip netip.Prefix) {
 	wait := timing.LossConfirm
 	if !j.path(vip).EverAnswered && j.coldStarting() {
 		wait = timing.LSAInterval
+	} else if routeKeepsFailing && !j.neighbourReachesItself(vip) { // That announcer's clients may yet contradict the loss.
+		wait = 0
 	}
-	lasting := j.view.Elapsed(verdict.unexplainedSince, wait) && verdict.confirmed && !j.neighbourReaches(vip)
+	lasting := j.view.Elapsed(verdict.unexplainedSince, wait) && mayBeUnreachable && !j.neighbourReaches(vip)
 
 	verdict.contradicted = j.isContradicted(vip)
 	verdict.soleObserver = verdict.contradicted || j.isSoleObserver(vip)

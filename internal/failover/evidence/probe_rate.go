@@ -20,6 +20,8 @@ func (s *Service) UpdateProbeRate(own *Own, plan *services.Decision, ownDoubted 
 		rate = pathprobe.Off
 	case (ownDoubted || s.anyRouteIsInDoubt(plan)) && s.view.Within(s.facts.ChangedAt, timing.FastProbing):
 		rate = pathprobe.Fast
+	case s.hasFrequentLosses():
+		rate = pathprobe.Fast
 	default:
 		rate = pathprobe.Steady
 	}

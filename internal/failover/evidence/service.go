@@ -10,6 +10,7 @@ import (
 	"rhid/internal/failover/handover"
 	"rhid/internal/failover/observed"
 	"rhid/internal/failover/status"
+	"rhid/internal/failover/timing"
 	"rhid/internal/failover/view"
 	"rhid/internal/pathprobe"
 	"rhid/services"
@@ -19,6 +20,8 @@ import (
 type Service struct {
 	// UnreachableSince is since when some node finds a VIP unreachable; zero if none does.
 	UnreachableSince time.Time
+	// KeepsFailingSince is since when brief outages count as one that lasts; zero if they do not.
+	KeepsFailingSince time.Time
 
 	view  *view.Service
 	net   *observed.Network
@@ -29,8 +32,15 @@ type Service struct {
 	lossVerdicts map[netip.Prefix]*lossVerdict
 	losses       lossTally
 
-	lanFault       cluster.LANFault
-	disconnectedAt time.Time // when Own.Disconnected was last true
+	outages        timing.Gaps
+	outagePausedAt time.Time // when the last of those ended, while KeepsFailingSince is set
+
+	lanFault         cluster.LANFault
+	lanGaps          timing.Gaps
+	servedInGapSince time.Time // New connections have completed since then, in spite of the present one of those.
+
+	neighbourSuspectsSince time.Time // A node of this site has reported a loss since then.
+	disconnectedAt         time.Time // when Own.Disconnected was last true
 
 	terminalsFellSilent bool // Own.FellSilent, as of the last Update
 	hasBeenBackup       bool
@@ -159,17 +169,21 @@ func (s *Service) Update(own *Own) Summary {
 	for _, vip := range s.view.VIPs() {
 		j.judgeVIP(vip) // 3
 	}
-	s.lanFault = j.judgeLAN()
 	s.view.TrackSince(&s.UnreachableSince, s.countLosses()) // 4
+	s.trackRepeatedOutages()
 	for _, vip := range s.view.VIPs() {
-		s.lossVerdicts[vip].filtered = j.isFiltered(vip) // 5
+		j.judgeGateway(vip) // 5
+	}
+	s.lanFault = j.judgeLAN()
+	for _, vip := range s.view.VIPs() {
+		s.lossVerdicts[vip].filtered = j.isFiltered(vip) // 6
 		j.rememberFilter(vip)
 		j.rememberLockedOut(vip)
 		j.rememberAdmitted(vip)
 	}
 
 	summary := Summary{ColdStarting: s.coldStarting(), Propagation: s.propagationTime()}
-	summary.CutOff, summary.MayTry = j.cutOff() // 6
+	summary.CutOff, summary.MayTry = j.cutOff() // 7
 	return summary
 }
 

@@ -78,7 +78,7 @@ func (s *Service) isDisplacedByPeer(silent *cluster.NodeView) bool {
 // Scripts: silent-link-between-sites, blip-with-remote-successor.
 func (j judge) witnessForSilentPeer(peer *cluster.NodeView, hinted services.Witness) services.Witness {
 	switch {
-	case j.servesUnheard(peer), j.isSilencedByLANRoutes(peer):
+	case j.servesUnheard(peer), j.isSilencedByLANRoutes(peer, hinted):
 		return services.SeesRoute
 	case !j.usesBGP() || hinted == services.RouteGone:
 		return hinted

@@ -39,6 +39,11 @@ func (s *Service) ForRecovery(own *Own, order *services.Decision) (e recovery.Ev
 			e.Fault = cmp.Or(e.Fault, j.fault(vip, &found))
 		}
 	}
+	if backup := s.FailingBackup(); backup != "" && own.Act.Announcing() && own.Act.Rank == 0 && suspected == nil {
+		anyMayBeDark = true
+		e.Dark = true
+		e.Unreached = fmt.Sprintf("the site of %s had only that node's backup route, at which clients failed", backup)
+	}
 	e.Works = !anyMayBeDark && s.facts.UnheardLossSince.IsZero()
 	e.Replaces = s.neighbourIsLeavingBackup(order)
 	j.addTurn(&e, order)
@@ -74,7 +79,7 @@ func (j judge) mergeReports(vip netip.Prefix) (found findings) {
 		}
 		aboutThisRoute := report.Suspect && j.mayBeRoutedHere(node, &report)
 		withinReach := aboutThisRoute || j.isNeighbour(node) || j.net.ProbesOf(node).Routed()
-		if !withinReach || !j.routerHasRoutes(node) {
+		if !withinReach || !j.routerHasRoutes(node, &report) {
 			continue
 		}
 		found.lost = true
@@ -125,13 +130,14 @@ func (s *Service) mayBeServedHere(node string, report *cluster.Path) bool {
 
 // routerHasRoutes decides whether the loss of a peer without a BGP session counts.
 //
-// Such a peer's router may have no routes at all. Its loss counts only if this node uses that router too, and so knows better.
+// Such a peer's router may have no routes at all. Its loss counts only if this node uses that router too, and so knows better,
+// or if the peer's probes get through that router to an announcer's own address.
 //
 // Without this rule, a restarting router would move a service of another site, or a pair's only observer would be ignored.
 //
 // Script: observer-without-session.
-func (s *Service) routerHasRoutes(node string) bool {
-	return s.view.PeerState(node).Code != services.CodeNoRouter || s.sharesRouters(node)
+func (s *Service) routerHasRoutes(node string, report *cluster.Path) bool {
+	return s.view.PeerState(node).Code != services.CodeNoRouter || s.sharesRouters(node) || report.SiteReached
 }
 
 // fault describes the loss that observers blame on this node. It is certain if the packets get to this host, or
@@ -168,6 +174,7 @@ func (s *Service) addPeers(e *recovery.Evidence) {
 		routeMayWork := peer.Liveness == cluster.Alive && state.IsExported() && !failed && s.net.HasPathTo(peer)
 		if routeMayWork {
 			e.OtherRouteAt = timing.Latest(e.OtherRouteAt, s.facts.Peer(peer.Name).AnnouncingSince)
+			e.OtherBackup = e.OtherBackup || state.Backup
 		}
 		place := slices.Index(order, peer.Name)
 		if place < 0 {

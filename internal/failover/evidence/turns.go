@@ -35,7 +35,7 @@ func (j judge) addTurn(e *recovery.Evidence, order *services.Decision) {
 	default:
 		e.Ahead = len(pending)
 	}
-	e.SettledAt = j.settledAt(pending)
+	e.SettledAt = j.limitSettling(j.settledAt(pending))
 	e.ConvergedAt = j.convergedAt()
 }
 
@@ -170,6 +170,25 @@ func (j judge) settledAt(pending []*cluster.NodeView) time.Time {
 	return settledAt
 }
 
+// limitSettling decides how long an announcer that has not changed its route in an outage waits for the other routes to settle.
+//
+// It waits at most for the routers' hold time and five times loss_time (10 s), counted from the start of the outage.
+//
+// Without this rule, a standby that announces and withdraws again and again would keep a black hole from being judged.
+//
+// Script: restless-standby-delays-no-step-down.
+func (j judge) limitSettling(settledAt time.Time) time.Time {
+	began := j.UnreachableSince
+	if began.IsZero() || j.own.ActiveSince.IsZero() || j.ownRouteSince().After(began) {
+		return settledAt
+	}
+	var longestHold time.Duration
+	for peer := range j.view.Node.Peers {
+		longestHold = max(longestHold, j.staleRouteTime(peer.Name))
+	}
+	return timing.Earliest(settledAt, began.Add(longestHold+announcerLANGaps*j.lossTime()))
+}
+
 // mayBeHiddenByStaleRoute reports that an announcer's own probes do not all come back to it.
 func (s *Service) mayBeHiddenByStaleRoute(peer *cluster.NodeView) bool {
 	reports := peer.Service(s.view.Name).Paths
@@ -191,6 +210,14 @@ func (s *Service) staleRoutesExpire() (at time.Time) {
 		}
 	}
 	return at
+}
+
+// StaleRouteHidesFitNode reports whether a stale route may remain, and whether the routers have a path to a fit announcer behind it.
+func (s *Service) StaleRouteHidesFitNode() bool {
+	mayServe := func(peer *cluster.NodeView) bool {
+		return isFit(new(peer.Service(s.view.Name).State)) && s.net.HasPathTo(peer)
+	}
+	return s.view.Within(s.staleRoutesExpire(), 0) && slices.ContainsFunc(s.view.Announcers(), mayServe)
 }
 
 // routeStaleSince returns since when a peer has been unable to withdraw a route that the routers may have, or zero.

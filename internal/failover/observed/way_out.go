@@ -57,7 +57,9 @@ func (n *Network) ApplyGatewayProbe(target pathprobe.Target, result pathprobe.Re
 	}
 	test.passes = len(result.Nodes) > 0
 	test.hasPassed = test.hasPassed || test.passes
-	test.lost = test.hasPassed && result.Lost
+	// A host that has given its VIP up may have no probe left to repeat through the gateway. That is no repair.
+	isUntested := target.Kind == pathprobe.GatewayToVIP && !test.passes && !result.Lost
+	test.lost = test.hasPassed && (result.Lost || (isUntested && test.lost))
 	if lost := way.toSite.lost || (way.toVIP.lost && !way.toSite.passes); lost != way.Gateway.Lasts() {
 		way.Gateway.record(lost, n.node.Now)
 		n.node.Recheck()

@@ -30,9 +30,6 @@ type lanTrouble struct {
 
 // ObserveLAN takes the evidence on whether the LAN's routers fail now. It must be called in each evaluation, before Adjust.
 func (s *Service) ObserveLAN(isInTrouble func() bool) {
-	if s == nil {
-		return
-	}
 	lasts := s.role.IsMember() && isInTrouble()
 	if s.lan.lasts && !lasts {
 		s.lan.endedAt = s.view.Now

@@ -112,3 +112,10 @@ func TestRoutersExcuseNoFailureForWhichTheServiceHasMoved(t *testing.T) {
 	f.in.Plan.Verdict = services.Withdraw
 	expect(t, "after the withdrawal", f.failingPorts(), []uint16{443})
 }
+
+func TestOldFailureDoesNotShortenTheWaitForTheRouters(t *testing.T) {
+	f := newRetainingBeside("")
+	stalled := phase{5 * time.Second, true, portReport{Stalled: 16}}
+	atRest := phase{skipTime + time.Minute, false, portReport{}}
+	expect(t, "given up after", f.givenUpAfter(stalled, atRest, stalled, atRest), 0)
+}

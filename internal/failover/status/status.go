@@ -47,10 +47,11 @@ type Service struct {
 	Exported Export
 	Short    time.Time // when the number of active nodes fell below the desired count
 
-	Unreachable      time.Time // when some node's path probes stopped reaching one of its VIPs
-	ClientsSince     time.Time // when some node began to see its clients fail
-	SteppedDownSince time.Time // when some node stepped down
-	UndoneSince      time.Time // when some node took the service back after a failed move
+	Unreachable       time.Time // when some node's path probes stopped reaching one of its VIPs
+	KeepsFailingSince time.Time // since when brief outages count as one that lasts
+	ClientsSince      time.Time // when some node began to see its clients fail
+	SteppedDownSince  time.Time // when some node stepped down
+	UndoneSince       time.Time // when some node took the service back after a failed move
 
 	SpotChecks []cluster.SpotCheck // what this node has seen of the clients that no probe speaks for
 

@@ -1,0 +1,154 @@
+package evidence
+
+import (
+	"net/netip"
+	"slices"
+	"time"
+
+	"rhid/cluster"
+	"rhid/internal/failover/clients"
+	"rhid/internal/failover/timing"
+)
+
+// Each rule that acts on a fault first waits, because most faults are brief. This file adds those waits up,
+// so that a fault which comes and goes outlasts them too.
+//
+// Capability: probes.
+
+// The limits up to which gaps add up, as multiples of loss_time. The routers' come first, so that their fault counts against no node.
+const (
+	standbyLANGaps   = 4
+	announcerLANGaps = 5
+	briefLosses      = 7
+	repeatedOutages  = 8
+)
+
+// keepsRecurring decides whether a loss is confirmed although it is younger than loss_time.
+//
+// It is if the earlier losses that were shorter than loss_time add up to seven times loss_time (14 s).
+// They are forgotten after GapMemory (30 s) without one, or when a standby finds that its own link is the cause.
+//
+// Without this rule, a fault that strikes for one second in two would never move the service, or page anybody.
+//
+// Scripts: brief-losses-add-up, brief-losses-of-probes-move-nothing.
+func (j judge) keepsRecurring(vip netip.Prefix) bool {
+	verdict := j.lossVerdicts[vip]
+	path := j.path(vip)
+	// A loss is not credible while it has taken the announcer's gossip with it, but the clients suffer all the same.
+	isLostWithGossip := path.EverAnswered && path.RouteLost() && j.view.HasUnheardCandidate() && !j.net.OwnProbesDropped(vip)
+	isLost := verdict.credible || isLostWithGossip
+	gaps := &verdict.briefLosses
+	gaps.Track(&j.view.Clock, isLost, timing.GapScale{Unnoticed: timing.LossNoticedAtRest, Longest: j.lossTime()})
+	// The nodes act on a confirmed loss by itself, and their attempts must not hasten each other.
+	if verdict.confirmed || path.RouteLossConfirmed() {
+		gaps.Ignore()
+	}
+	if j.net.OwnLinkDown() && !j.own.Act.Announcing() {
+		gaps.Forget()
+	}
+	return isLost && gaps.Reach(&j.view.Clock, briefLosses*j.lossTime())
+}
+
+// neighbourReachesItself reports whether the routers of this site return an announcer's path probes of a VIP to it.
+func (s *Service) neighbourReachesItself(vip netip.Prefix) bool {
+	return slices.ContainsFunc(s.view.Announcers(), func(peer *cluster.NodeView) bool {
+		theirs, _ := s.reportOf(peer, vip)
+		return peer.Liveness == cluster.Alive && s.isNeighbour(peer.Name) && slices.Contains(theirs.Nodes, peer.Name)
+	})
+}
+
+// hasFrequentLosses reports whether the brief losses of some VIP have reached half their limit. Probes at rest notice a loss
+// so late that it may be over before the clients have been asked.
+func (s *Service) hasFrequentLosses() bool {
+	return slices.ContainsFunc(s.view.VIPs(), func(vip netip.Prefix) bool {
+		return s.lossVerdicts[vip].briefLosses.Reach(&s.view.Clock, briefLosses*s.lossTime()/2)
+	})
+}
+
+// trackRepeatedOutages decides when brief outages are reported as one that lasts.
+//
+// An outage is a time in which some node finds a VIP unreachable, or sees its clients fail. Once those add up to eight times
+// loss_time (16 s), the service counts as failing until none has come for OutagePause (8 s).
+//
+// Without this rule, each alarm of a fault that no move cures would be too brief to page anybody.
+//
+// Script: flapping-without-another-site-pages.
+func (s *Service) trackRepeatedOutages() {
+	hasFailingClients := func(node string) bool { return len(cluster.FailingPorts(s.view.Reported(node).Clients)) > 0 }
+	isLostWithGossip := func(vip netip.Prefix) bool { return s.lossVerdicts[vip].recurs && !s.lossVerdicts[vip].credible }
+	isOut := !s.UnreachableSince.IsZero() || slices.ContainsFunc(s.view.Exporters(), hasFailingClients) ||
+		slices.ContainsFunc(s.view.VIPs(), isLostWithGossip)
+	s.outages.Track(&s.view.Clock, isOut, timing.GapScale{Unnoticed: s.lossTime(), Longest: s.stallTime()})
+	if isOut && s.outages.Reach(&s.view.Clock, repeatedOutages*s.lossTime()) && s.KeepsFailingSince.IsZero() {
+		s.KeepsFailingSince = s.view.Now
+	}
+	s.view.TrackSince(&s.outagePausedAt, !isOut && !s.KeepsFailingSince.IsZero())
+	if s.view.Elapsed(s.outagePausedAt, timing.OutagePause) {
+		s.KeepsFailingSince = time.Time{}
+	}
+}
+
+// LANKeepsFailing decides when a node gives up routers whose gaps are each too short for RouterStalled.
+//
+// It does once the gaps add up to five times loss_time (10 s), for as long as a node of another site could serve.
+// They are forgotten after GapMemory (30 s) without one, and when clients connect in the midst of one.
+// Standbys drop out one loss_time before the announcer, so that none of them is elected. A standby returns when the service
+// has been unreachable for twice loss_time all the same, or when it has no path to any announcer between the gaps either.
+// It then keeps its backup route.
+//
+// Without this rule, each gap would restart the wait for the routers, and the clients would lose most of their time beside a sound site.
+//
+// Scripts: gateway-flaps, gateway-gaps-are-forgotten, lan-routes-flap, router-stalls-repeatedly, gateway-filter-flaps,
+// flapping-filter-keeps-no-standby-out.
+func (s *Service) LANKeepsFailing(givenUp bool, own *clients.Decision) bool {
+	isOut := slices.ContainsFunc(s.view.VIPs(), func(vip netip.Prefix) bool { return s.isInLANGap(vip, givenUp, own) })
+	s.lanGaps.Track(&s.view.Clock, isOut, timing.GapScale{Unnoticed: timing.LossNoticedAtRest, Longest: s.stallTime()})
+	s.view.TrackSince(&s.servedInGapSince, isOut && own.Proven)
+	if s.view.Elapsed(s.servedInGapSince, timing.RecoveryNoticed) {
+		s.lanGaps.Forget()
+	}
+	isStandby := s.facts.AnnouncingSince.IsZero()
+	limit := announcerLANGaps * s.lossTime()
+	if isStandby || givenUp {
+		limit = standbyLANGaps * s.lossTime()
+	}
+	isNeeded := isStandby && (s.view.Elapsed(s.UnreachableSince, s.stallTime()) || s.isCutOffFromAnnouncers())
+	isBackup := s.view.Reported(s.self()).Backup
+	return s.lanGaps.Reach(&s.view.Clock, limit) && s.otherSiteCanServe() && !isNeeded && !isBackup
+}
+
+// isInLANGap reports whether the gateway, the OSPF routes or the router of this LAN fail a VIP now.
+func (s *Service) isInLANGap(vip netip.Prefix, givenUp bool, own *clients.Decision) bool {
+	gatewayFails := !s.gatewayFailsSince(vip).IsZero() && !s.otherSiteConnectsHere(vip)
+	routesAreLost := s.routeGap(vip).Lasts() && (givenUp || len(own.Failed) > 0 || s.isLostWithLANRoutes(vip))
+	// A silent router is noticed later than the loss that it causes, so after a first gap that loss counts from its start.
+	// A loss that goes on must not join all later gaps into one.
+	path := s.path(vip)
+	isNewLoss := path.EverAnswered && path.RouteLost() && s.view.Within(path.LostAt, s.stallTime())
+	stallsAgain := s.lanGaps.HasAny() && isNewLoss && !s.net.OwnLinkDown()
+	return gatewayFails || routesAreLost || ((s.hasStalled(vip) || stallsAgain) && !s.peerServesClients(vip))
+}
+
+// isCutOffFromAnnouncers reports whether other sites announce, and whether no probe has got to them for longer than a gap.
+func (s *Service) isCutOffFromAnnouncers() bool {
+	mayBeReached := func(peer *cluster.NodeView) bool {
+		return !s.view.Node.IsRemote(peer.Name) || !s.view.Elapsed(s.net.ProbesOf(peer.Name).UplinkLostAt, s.stallTime()+timing.Rejoin)
+	}
+	announcers := s.view.Announcers()
+	return len(announcers) > 0 && !slices.ContainsFunc(announcers, mayBeReached)
+}
+
+// otherSiteCanServe reports whether a node of another site is fit. Gossip may be lost in each gap of the routers,
+// so a node that has only just gone silent counts too.
+func (s *Service) otherSiteCanServe() bool {
+	for peer := range s.view.Node.Peers {
+		state := peer.Service(s.view.Name)
+		if !s.view.Node.IsRemote(peer.Name) || !isFit(&state.State) {
+			continue
+		}
+		if peer.Liveness == cluster.Alive || s.view.Within(peer.Since, s.stallTime()+timing.Rejoin) {
+			return true
+		}
+	}
+	return false
+}

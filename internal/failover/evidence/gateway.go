@@ -1,0 +1,134 @@
+package evidence
+
+import (
+	"net/netip"
+	"slices"
+	"time"
+
+	"rhid/cluster"
+	"rhid/internal/failover/observed"
+	"rhid/internal/failover/timing"
+	"rhid/services"
+)
+
+// A gateway that loses the path probes may forward nothing, or may only filter them. This file tells the two apart.
+//
+// Capability: stalled router.
+
+// gatewayVerdict is what this node concludes about the present gap in the probes through its gateway.
+type gatewayVerdict struct {
+	began time.Time // identifies the gap
+
+	isFilter  bool // The gateway has forwarded other packets during the gap.
+	isOnTrial bool // This standby disregards the gap, because no other node is left to serve.
+	hasFailed bool // An announcer of this LAN has given the gateway up.
+
+	contradictedSince time.Time // Another site has connected to this LAN since then.
+	neededSince       time.Time // No other node has been left to serve since then.
+}
+
+// gatewayGap returns the latest gap in the probes through the gateway, unless a filter explains it.
+func (s *Service) gatewayGap(vip netip.Prefix) observed.Gap {
+	gap := s.net.WayOut(vip).Gateway
+	if verdict := &s.lossVerdicts[vip].gateway; verdict.isFilter && verdict.began.Equal(gap.Began) {
+		return observed.Gap{}
+	}
+	return gap
+}
+
+// judgeGateway decides whether the gateway only filters the path probes.
+//
+// It does if the service probes of another site go on connecting to a node of this LAN for loss_time (2 s) while those are lost.
+// Their answers leave through the gateway. The verdict lasts until the path probes pass again.
+//
+// Without this rule, a filter on the gateways would take every standby out, and a later fault of the active node would last.
+//
+// Scripts: gateway-hides-no-host-fault, gateway-filter-keeps-standbys.
+func (j judge) judgeGateway(vip netip.Prefix) {
+	gap := j.net.WayOut(vip).Gateway
+	verdict := &j.lossVerdicts[vip].gateway
+	if !verdict.began.Equal(gap.Began) {
+		*verdict = gatewayVerdict{began: gap.Began}
+	}
+	if !gap.Lasts() {
+		return
+	}
+	j.view.TrackSince(&verdict.contradictedSince, j.otherSiteConnectsHere(vip))
+	verdict.isFilter = verdict.isFilter || j.view.Elapsed(verdict.contradictedSince, j.lossTime())
+	verdict.hasFailed = verdict.hasFailed || hasGivenUpLAN(j.view.Reported(j.self())) || j.hasNeighbourGivenUpLAN()
+	verdict.isOnTrial = j.isTriedDespiteGateway(verdict)
+}
+
+// otherSiteConnectsHere reports whether the service probes of a node in another site connect to a node of this site.
+// That node must still answer this one, because its gossip may have been lost together with the gateway.
+func (s *Service) otherSiteConnectsHere(vip netip.Prefix) bool {
+	for peer := range s.view.Node.LivePeers {
+		theirs, _ := s.reportOf(peer, vip)
+		arrivesHere := len(theirs.Nodes) > 0 && !slices.ContainsFunc(theirs.Nodes, s.view.Node.IsRemote)
+		isCurrent := s.net.ProbesOf(peer.Name).Answers
+		if s.view.Node.IsRemote(peer.Name) && theirs.Service == cluster.ServiceVerified && arrivesHere && isCurrent {
+			return true
+		}
+	}
+	return false
+}
+
+// isTriedDespiteGateway decides whether a standby offers to serve although its gateway loses the path probes.
+//
+// It does when the service is lost and no other node is fit, until another fit node announces. Such standbys begin in takeover order,
+// HoldDownStagger (0.3 s) apart. As an announcer the node has the usual time to show that its clients are served.
+// A node whose attempt has failed, or a LAN on which an announcer has given the gateway up, is tried again only after
+// IGPPropagation (2.2 s) without any route. No probe could show the gateway's repair then.
+//
+// Without this rule, the service would stay at a node that serves nobody, beside standbys whose gateway only filters the probes.
+//
+// Scripts: standby-behind-gateway-filter-is-tried, uncovered-site-is-dead.
+func (j judge) isTriedDespiteGateway(verdict *gatewayVerdict) bool {
+	var anyIsFit, fitNodeAnnounces bool
+	var wait time.Duration
+	order := j.view.Model.Conf.Order
+	for peer := range j.view.Node.Peers {
+		state := j.view.PeerState(peer.Name)
+		isUnheardButAble := peer.Liveness != cluster.Alive && j.SaysAble(peer.Name)
+		anyIsFit = anyIsFit || isFit(&state.State) || isUnheardButAble
+		fitNodeAnnounces = fitNodeAnnounces || (isFit(&state.State) && state.IsExported())
+		isEarlier := slices.Index(order, peer.Name) < slices.Index(order, j.self())
+		if isEarlier && state.Code == services.CodeNoRouter && !state.Announcing {
+			wait += timing.HoldDownStagger
+		}
+	}
+	isLost := j.HasLoss() || len(j.view.Announcers()) == 0
+	hasBeenTried := verdict.hasFailed || j.view.Reported(j.self()).LastAttempt().Tried
+	if hasBeenTried {
+		isLost = len(j.view.Announcers()) == 0 && !j.LeadsToAnotherHost()
+		wait += timing.IGPPropagation
+	}
+	j.view.TrackSince(&verdict.neededSince, isLost && !anyIsFit && !j.own.Act.Announcing())
+	if verdict.isOnTrial && !hasBeenTried {
+		return j.own.Act.Announcing() || !fitNodeAnnounces
+	}
+	return j.view.Elapsed(verdict.neededSince, wait)
+}
+
+// IsOnTrial reports whether this standby disregards its lost gateway; see isTriedDespiteGateway.
+func (s *Service) IsOnTrial() bool {
+	return slices.ContainsFunc(s.view.VIPs(), func(vip netip.Prefix) bool {
+		return s.gatewayGap(vip).Lasts() && s.lossVerdicts[vip].gateway.isOnTrial
+	})
+}
+
+// gatewayFailsSince returns since when the gateway counts as failing for this node, or zero.
+// An announcer counts from its announcement, unless the gateway has been given up before.
+func (s *Service) gatewayFailsSince(vip netip.Prefix) time.Time {
+	gap := s.gatewayGap(vip)
+	verdict := &s.lossVerdicts[vip].gateway
+	isStandby := s.facts.AnnouncingSince.IsZero()
+	switch {
+	case !gap.Lasts(), isStandby && verdict.isOnTrial, !isStandby && s.lanFault == "" && !verdict.hasFailed:
+		return time.Time{}
+	case verdict.isOnTrial:
+		return timing.Latest(gap.Began, s.facts.AnnouncingSince)
+	default:
+		return gap.Began
+	}
+}

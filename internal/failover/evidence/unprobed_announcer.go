@@ -1,0 +1,62 @@
+package evidence
+
+import (
+	"slices"
+
+	"rhid/cluster"
+	"rhid/services"
+)
+
+// The routers send a site's probes to that site's own announcer. If it is the site's last node, no other node's probe reaches it.
+//
+// Capability: several announcers.
+
+// WorksAtAnotherAnnouncer decides whether a port that fails here is known to work at another node that announces.
+//
+// That node must not have stepped down, nor report failing clients or a missing listener. Its clients are served,
+// a service probe connects to it, or its standby probe passes. A node that is still handing over has just served,
+// and an unheard node is taken at its word.
+//
+// Without this rule, the last node of a site would keep its clients from a site that could serve them.
+//
+// Scripts: last-node-of-site-fails, move-to-unprobed-node-is-undone, port-fails-at-both-last-nodes.
+func (s *Service) WorksAtAnotherAnnouncer(port cluster.ServicePort) bool {
+	for peer := range s.view.Node.Peers {
+		if peer.Liveness != cluster.Alive {
+			if slices.Contains(s.view.Model.Conf.Order, peer.Name) && s.SaysAble(peer.Name) {
+				return true
+			}
+			continue
+		}
+		state := peer.Service(s.view.Name)
+		verdict := spotCheckOf(&state, port)
+		failsToo := verdict.IsFailure() || slices.Contains(state.NoListener, port.Port)
+		if !state.IsExported() || state.Code == services.CodeSteppedDown || failsToo {
+			continue
+		}
+		accepts := state.Readiness.Of(port).Finding == cluster.StandbyAccepts || s.isProbedAt(peer.Name, port)
+		if verdict.Verdict == cluster.ClientsServed || accepts || state.HandsOver {
+			return true
+		}
+	}
+	return false
+}
+
+func spotCheckOf(state *cluster.ServiceState, port cluster.ServicePort) cluster.SpotCheck {
+	for _, check := range state.SpotChecks {
+		if port == (cluster.ServicePort{VIP: check.VIP, Port: check.Port, UDP: check.UDP}) {
+			return check
+		}
+	}
+	return cluster.SpotCheck{}
+}
+
+// isProbedAt reports whether another node's service probes connect to a port of an announcer.
+func (s *Service) isProbedAt(announcer string, port cluster.ServicePort) bool {
+	for node, report := range s.allReports(port.VIP) {
+		if node != announcer && slices.Equal(report.Nodes, []string{announcer}) && report.Accepts(port.Port) {
+			return true
+		}
+	}
+	return false
+}
