@@ -98,7 +98,7 @@ func trafficRows() []Row {
 					"修复后执行 `rhid failback`，重新尝试各节点。",
 			},
 			Links:    []string{"getting-started/failures.md#what-the-clients-decide"},
-			Variants: failingClientVariants(),
+			Variants: append(failingClientVariants(), flappingVariant()),
 		},
 		{
 			Code: "proxy-full", Severity: Critical, Scope: ClusterWide, Headline: ClientsFail, FromDrift: false,
@@ -259,6 +259,16 @@ func lostSiteVariant() Variant {
 		English: "A whole site is lost, or the links to it are, so check its power and the WAN first. `rhid explain` shows why no " +
 			"remaining node serves the service.",
 		Chinese: "整个站点已失联，或通往它的链路已中断，请先检查其供电和广域网。`rhid explain` 会显示其余节点为何没有提供该服务。",
+	}
+}
+
+func flappingVariant() Variant {
+	return Variant{
+		Cause: CauseFlapping, Grade: GradeProblem, Command: explainService,
+		English: "The service fails for a few seconds again and again, and no move has cured that. `rhid audit show` lists the times. " +
+			"Ask the network team to look for a link, a VRRP gateway or a routing session that flaps at those times.",
+		Chinese: "服务反复中断数秒，切换未能解决。`rhid audit show` 会列出各次的时间。" +
+			"请网络团队查找在这些时间发生抖动的链路、VRRP 网关或路由会话。",
 	}
 }
 

@@ -28,6 +28,7 @@ const (
 	CauseFull           Cause = "full"            // the server accepts no more clients, and is seen not to hang
 	CauseSiteLost       Cause = "site-lost"       // no node of another site responds
 	CauseRouters        Cause = "routers"         // the active node's gateway forwards nothing, or OSPF has no routes for its LAN
+	CauseFlapping       Cause = "flapping"        // brief outages keep returning
 )
 
 // The causes of the cluster's problems. They have the values of cluster.ProblemCause.

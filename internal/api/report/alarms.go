@@ -29,7 +29,7 @@ func (s *Snapshot) Raised() []control.Alarm {
 		out = append(out, lostRoutes(r)...)
 		out = append(out, shiftAlarms(r)...)
 		out = append(out, drainAlarms(r, s.Now)...)
-		if disturbed[r.Model.Name] || slices.ContainsFunc(r.SpotChecks, cluster.SpotCheck.IsFailure) {
+		if disturbed[r.Model.Name] || slices.ContainsFunc(r.SpotChecks, cluster.SpotCheck.IsFailure) || !r.KeepsFailingSince.IsZero() {
 			out = append(out, s.pathAlarms(r)...)
 			out = append(out, s.blockedStandbyAlarms(r)...)
 		}

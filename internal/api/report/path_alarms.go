@@ -40,7 +40,7 @@ func (s *Snapshot) pathAlarms(r *Service) []control.Alarm {
 			alarms = append(alarms, backupAlarm(r, n.Name, state)...)
 		}
 	}
-	return append(alarms, s.probeAlarms(r)...)
+	return append(withRepeatedOutages(r, alarms), s.probeAlarms(r)...)
 }
 
 // drainAlarms names the drained nodes that clients still depend on.

@@ -216,6 +216,8 @@ func (s *Snapshot) weaknessOf(r *Service, holders []control.Holder) string {
 	switch {
 	case active == 0:
 		return "no router has a session"
+	case !r.KeepsFailingSince.IsZero():
+		return keepsFailing
 	case active < r.Plan.Wanted:
 		return fmt.Sprintf("%d of %d nodes are active", active, r.Plan.Wanted)
 	case active == 1 && len(r.Plan.Candidates) > 1 && !slices.ContainsFunc(r.Plan.Candidates, standsBy):
