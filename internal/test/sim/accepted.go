@@ -182,5 +182,6 @@ func (v *VIP) everyStandbyDrops(active *Host, port uint16) bool {
 func (v *VIP) failsStandbyProbe(h *Host, port uint16) bool {
 	holes := v.blackHolesAt(h)
 	isTested := h.parsed.Cluster.StandbyProbes && v.w.SendsProbes(h) && slices.Contains(v.conf.ports, port)
-	return isTested && (!holes.listens(port) || holes.dropsStandbyProbe(port)) && v.w.hasProbingNeighbour(h)
+	fails := !h.seesListener(port) || holes.dropsStandbyProbe(port) || h.wrongSignals.has(LostStandbyProbes)
+	return isTested && fails && v.w.hasProbingNeighbour(h)
 }

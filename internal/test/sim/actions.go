@@ -160,8 +160,17 @@ func (s *Script) act(verb string, a *action) {
 		each(w.Hosts, func(h *Host) { a.check(w.Reload(h, text)) })
 	case "crash-unnoticed", "foreign-route", "pause", "freeze-host", "silence-link", "silence-uplink", "stall-router", "reload-wrong-check":
 		s.actOnEngines(verb, a)
-	case "lose-gateway", "lose-lan-routes", "hide-routes", "filter-at-gateways":
+	case "lose-gateway", "lose-lan-routes", "filter-at-gateways":
 		s.actOnLAN(verb, a)
+	case "wrong-signal":
+		name := a.oneOf(slices.Sorted(maps.Keys(wrongSignalNames())))
+		hosts := a.hosts()
+		a.during(func(on bool) { each(hosts, func(h *Host) { w.SetWrongSignal(h, name, on) }) })
+	case "hide-routes":
+		hosts := a.hosts()
+		a.during(func(on bool) { each(hosts, func(h *Host) { w.SetWrongSignal(h, "vip-routes", on) }) })
+	case "flap":
+		s.actOnFlap(a)
 	default:
 		s.actOnNetwork(verb, a)
 	}
@@ -258,15 +267,12 @@ func (s *Script) actOnEngines(verb string, a *action) {
 // actOnLAN runs the actions that need a gateway of the hosts, or OSPF on them.
 func (s *Script) actOnLAN(verb string, a *action) {
 	w := s.World
-	needsOSPF := verb == "lose-lan-routes" || verb == "hide-routes"
+	needsOSPF := verb == "lose-lan-routes"
 	switch {
 	case needsOSPF != (w.Policy == HostOSPF), !needsOSPF && !w.Gateway:
 		a.check(errors.New("routes can be lost only with policy=host-ospf, and a gateway only with the option gateway and BGP"))
 	case verb == "filter-at-gateways":
 		w.FilterAtGateways(a.on)
-	case verb == "hide-routes":
-		hosts := a.hosts()
-		a.during(func(on bool) { each(hosts, func(h *Host) { w.HideRoutes(h, on) }) })
 	case verb == "lose-gateway":
 		site := a.oneOf(w.sites)
 		a.during(func(on bool) { w.LoseGateway(site, on) })

@@ -39,6 +39,7 @@ type clientAvailability struct {
 	unobserved time.Duration // the part of avoidable that no node could observe
 	accepted   time.Duration // the part of avoidable that could be observed, and that the design accepts
 	converging time.Duration // not part of avoidable: the routers had updates on their way
+	unchecked  time.Duration // not part of avoidable: a health check had yet to notice a change
 	recorded   []Finding     // the findings of this outage, without their details
 }
 
@@ -108,20 +109,29 @@ func (c *client) charge() Excuse {
 	if c.vip.isBeingAdded() {
 		return BeingAdded
 	}
-	if w.Now().Before(w.checksDue) {
+	faults := w.faultsSince(account.began.Add(-outageGap))
+	// A check notices the beginning and the end of each fault late.
+	if w.Now().Before(w.checksDue) && account.unchecked < time.Duration(2*faults)*w.CheckDelay {
+		account.unchecked += sampleInterval
 		return CheckPending
 	}
 	if w.Now().Before(account.roundDue) {
 		return AwaitsRound
 	}
-	if slices.ContainsFunc(w.Hosts, w.awaitsRouters) {
+	if slices.ContainsFunc(w.Hosts, func(h *Host) bool { return w.awaitsRouters(h, mostGapPatience) }) {
 		return AwaitsRouters
 	}
-	faults := w.faultsSince(account.began.Add(-outageGap))
 	if c.vip.pending > 0 && account.converging < time.Duration(faults)*w.convergenceTime() {
 		account.converging += sampleInterval
 		return Converging
 	}
+	return c.chargeAvoidable(faults)
+}
+
+// chargeAvoidable adds a sample that counts towards the bounds for some number of faults.
+func (c *client) chargeAvoidable(faults int) Excuse {
+	w := c.vip.w
+	account := &c.availability
 	account.avoidable += sampleInterval
 	observable := w.observable(c)
 	accepted := observable && c.isWaitAccepted()
@@ -139,6 +149,8 @@ func (c *client) charge() Excuse {
 		return NotObserved
 	case accepted:
 		return DesignAccepts
+	case observed > w.SingleFaultBound && observed <= w.outageBound(faults) && faults == 1:
+		return GapsAddUp
 	case observed > w.SingleFaultBound && observed <= w.outageBound(faults):
 		return SeveralFaults
 	case observed > w.SingleFaultBound && faults > 2 && w.bubble == nil && c.vip.alarmedRecently():
@@ -187,7 +199,7 @@ func (c *client) checkBound(failure Failure, bound time.Duration, faults int) {
 func (w *World) outageBound(faults int) time.Duration {
 	switch faults {
 	case 1:
-		return w.SingleFaultBound
+		return w.patience(w.SingleFaultBound)
 	case 2:
 		return max(w.SingleFaultBound, doubleFaultBound+time.Duration(len(w.Hosts))*w.extraLossTime()) // Each node may be tried.
 	default:

@@ -94,8 +94,9 @@ type client struct {
 	outages int
 	longest time.Duration
 	moves   int
-	resets  int     // how often a terminal has lost its connection
-	visited []*Host // the servers, in turn
+	waited  time.Duration // the sum of its waits
+	resets  int           // how often a terminal has lost its connection
+	visited []*Host       // the servers, in turn
 }
 
 func (c *client) String() string {

@@ -341,7 +341,7 @@ func (n *node) reportChecks() {
 	var events failover.ChecksChanged
 	for _, s := range n.model.Services {
 		state := checks.Up
-		if n.Failed[s.Name] || s.Name == n.wrongCheck {
+		if n.Failed[s.Name] || s.Name == n.wrongCheck || n.wrongSignals.has(WrongCheck) {
 			state = checks.Down
 		}
 		events = append(events, checks.Event{ID: s.Members[0], State: state, At: n.w.now})
@@ -563,10 +563,10 @@ func (n *node) receivedRoutes(reflected Route) (routes []observed.ReceivedRoute)
 }
 
 func (n *node) kernelRoutes() failover.KernelRoutesObserved {
-	hasRoutes := n.hasSession() && !n.w.lacksLANRoutes(n.Host)
+	hasRoutes := n.hasSession() && !n.w.lacksLANRoutes(n.Host) && !n.wrongSignals.has(HiddenRoutes)
 	kernel := failover.KernelRoutesObserved{VIPs: map[netip.Prefix]bool{}, IPv4: hasRoutes, IPv6: hasRoutes && n.w.hasIPv6()}
 	for _, vip := range n.w.VIPs { // the node's own route hides all others
-		kernel.VIPs[vip.Prefix] = vip.Reflected(n.Host).Origin != "" && !vip.Offers(n.Host) && !n.lacksVIPRoutes
+		kernel.VIPs[vip.Prefix] = vip.Reflected(n.Host).Origin != "" && !vip.Offers(n.Host)
 	}
 	return kernel
 }

@@ -28,6 +28,7 @@ const (
 	AwaitsRouters Excuse = "the LAN's routers may be about to recover"
 	NotObserved   Excuse = "no node can observe it"
 	SeveralFaults Excuse = "the bound for several faults is longer"
+	GapsAddUp     Excuse = "the gaps of a flapping fault have yet to add up"
 	AlarmRaised   Excuse = "three or more faults, and a critical alarm"
 	DesignAccepts Excuse = "the design accepts it"
 
@@ -67,6 +68,7 @@ func (c *client) extendWait(excuse Excuse) {
 	if c.wait.length == 0 {
 		c.wait = clientWait{parts: map[Excuse]time.Duration{}, event: c.vip.w.lastEvent}
 	}
+	c.waited += sampleInterval
 	c.wait.length += sampleInterval
 	if excuse != noExcuse {
 		c.wait.parts[excuse] += sampleInterval

@@ -11,16 +11,22 @@ type loggedFault struct {
 	ended         time.Time
 }
 
-// noteFault records the beginning or the end of a fault.
+// noteFault records the beginning or the end of a fault. A fault that returns is still one fault.
 func (w *World) noteFault(kind, subject string, on bool) {
 	w.lastEvent = w.Now()
-	i := slices.IndexFunc(w.faults, func(f loggedFault) bool { return f.kind == kind && f.subject == subject && f.ended.IsZero() })
-	if on && i < 0 {
-		w.faults = append(w.faults, loggedFault{kind: kind, subject: subject})
-		w.lastFault = w.Now()
-	} else if !on && i >= 0 {
+	i := slices.IndexFunc(w.faults, func(f loggedFault) bool { return f.kind == kind && f.subject == subject })
+	isInForce := i >= 0 && w.faults[i].ended.IsZero()
+	switch {
+	case on == isInForce:
+	case !on:
 		w.faults[i].ended = w.Now()
 		w.lastRepair = w.Now()
+	case i < 0:
+		w.faults = append(w.faults, loggedFault{kind: kind, subject: subject})
+		w.lastFault = w.Now()
+	default:
+		w.faults[i].ended = time.Time{}
+		w.lastFault = w.Now()
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 const reasonsFile = "testdata/matrix/known-reasons.txt"
 
 // A failure that needs no second visible fault is one that users will meet, so somebody must have decided to keep it.
+// The same holds for a lasting outage with two faults.
 func TestSimpleKnownFailuresHaveReasons(t *testing.T) {
 	explained := readExplainedKinds(t)
 	kinds := known.simpleKinds()
@@ -41,8 +42,8 @@ func readExplainedKinds(t *testing.T) (explained []string) {
 	return explained
 }
 
-// simpleKinds returns the kinds of failure that have one fault or a hidden fault, each with one of its cases.
-// Each script and each other test is a kind of its own.
+// simpleKinds returns the kinds of failure that have one fault or a hidden fault, and the lasting outages with two.
+// Each kind comes with one of its cases. Each script and each other test is a kind of its own.
 func (k *knownFailures) simpleKinds() map[string]caseID {
 	isHidden := map[caseID]bool{}
 	for _, c := range hiddenCases() {
@@ -53,10 +54,12 @@ func (k *knownFailures) simpleKinds() map[string]caseID {
 	defer k.mu.Unlock()
 	kinds := map[string]caseID{}
 	for id, failures := range k.cases {
-		if strings.Contains(id.faults, faultSeparator) && !isHidden[id] {
-			continue
-		}
+		faults := 1 + strings.Count(id.faults, faultSeparator)
 		for _, failure := range failures {
+			isLastingPair := faults == 2 && failure == LastingOutage
+			if faults > 1 && !isHidden[id] && !isLastingPair {
+				continue
+			}
 			cause := k.cause(id, failure)
 			if strings.HasPrefix(id.faults, "TestScripts/") {
 				cause = id.faults

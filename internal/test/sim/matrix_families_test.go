@@ -29,6 +29,9 @@ func caseFamilies() []caseFamily {
 		{"hidden", hiddenCases},
 		{"hours", hourCases},
 		{"lans", lanCases},
+		{"reference", referenceCases},
+		{"signals", signalCases},
+		{"flapping", flappingCases},
 	}
 }
 

@@ -51,6 +51,7 @@ type Network struct {
 	NoICMP          bool    // echo requests are dropped everywhere
 	ECMP            bool    // routers share the flows between equal routes
 	SameAS          bool    // the routers are in one AS, so the MED counts in every site
+	OwnAreaFirst    bool    // an OSPF router prefers the routes of its own site's area at any cost
 	SYNProxy        SYNProxy
 	NoRoutedAnswers bool // as with release 0.4.0; bare engines only
 

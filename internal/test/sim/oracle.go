@@ -141,6 +141,10 @@ func (w *World) failsProbes(c *client) bool {
 	}
 	return slices.ContainsFunc(w.Hosts, func(h *Host) bool {
 		connected := h.On && !h.interrupted() && w.joined(h.router, c.branch)
+		announcesElsewhere := func(other *Host) bool { return other.router != h.router && c.vip.Offers(other) }
+		if (w.stalled[h.router] || w.lacksLANRoutes(h)) && slices.ContainsFunc(w.Hosts, announcesElsewhere) {
+			return false // The node would lose its probes of that route even if the route worked.
+		}
 		return connected && slices.ContainsFunc(c.vip.clients, func(neighbour *client) bool { return sees(h, neighbour) })
 	})
 }

@@ -37,6 +37,9 @@ func (v *VIP) judgeReports() {
 		v.judgeOutageAlarm()
 	} else if history.samples%int(alarmBound/2/sampleInterval) == 0 && w.Now().Sub(history.servedSince) >= alarmBound && v.Served() {
 		v.judgeNeedlessAlarm()
+		for _, c := range v.clients { // Until now, the unalarmed parts of brief outages have added up.
+			c.unalarmed = 0
+		}
 	}
 }
 

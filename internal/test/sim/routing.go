@@ -170,9 +170,8 @@ func (v *VIP) compare(router string, a, b Route) int {
 	if w.Policy == Redistribution && router == wanRouter {
 		return 0
 	}
-	if w.Policy == HostOSPF { // external routes of type 1
-		const linkCost = 10
-		return cmp.Compare(int(a.Attrs.Metric)+linkCost*a.length, int(b.Attrs.Metric)+linkCost*b.length)
+	if w.Policy == HostOSPF {
+		return w.compareExternalRoutes(a, b)
 	}
 	byPreference := cmp.Compare(preference(b), preference(a))
 	byMED := cmp.Compare(a.Attrs.Metric, b.Attrs.Metric)
@@ -183,6 +182,19 @@ func (v *VIP) compare(router string, a, b Route) int {
 		byMED = cmp.Compare(a.Attrs.Rank, b.Attrs.Rank)
 	}
 	return cmp.Or(byPreference, cmp.Compare(a.length, b.length), byMED)
+}
+
+// compareExternalRoutes compares two OSPF routes of type 1. A router prefers a route from its own area
+// at any cost, unless that area is the backbone (RFC 2328, 16.4.1).
+func (w *World) compareExternalRoutes(a, b Route) int {
+	const linkCost = 10
+	if w.OwnAreaFirst && w.isHost(a.via) != w.isHost(b.via) {
+		if w.isHost(a.via) {
+			return -1
+		}
+		return 1
+	}
+	return cmp.Compare(int(a.Attrs.Metric)+linkCost*a.length, int(b.Attrs.Metric)+linkCost*b.length)
 }
 
 func (v *VIP) exported(l link) Route {
@@ -344,7 +356,12 @@ func (v *VIP) Routes() []Route {
 }
 
 // Reflected returns the route that a host's routers advertise to it.
-func (v *VIP) Reflected(h *Host) Route { return v.received[link{h.router, h.Name}] }
+func (v *VIP) Reflected(h *Host) Route {
+	if h.wrongSignals.has(HiddenVIPRoutes | HiddenRoutes) {
+		return Route{}
+	}
+	return v.received[link{h.router, h.Name}]
+}
 
 // Places returns the state of a host's route at each of its routers, as its speaker reports it.
 func (v *VIP) Places(h *Host) []announce.Place {
@@ -387,7 +404,7 @@ func (v *VIP) placeOnceSent(h *Host) announce.Place {
 	delete(v.outranked, h)
 	switch reflected := v.Reflected(h); {
 	case w.Policy == HostOSPF, w.Policy == RouterPair:
-	case w.BMP && w.filtered(h.router, h.Name, v.Prefix):
+	case w.BMP && w.filtered(h.router, h.Name, v.Prefix), h.wrongSignals.has(WrongRefusal):
 		return announce.Place{State: announce.Refused, Doubt: announce.DoubtMissing, Why: "filtered"}
 	case reflected.Origin != "" && reflected.length > v.announced[h.Name].length+2:
 		timeout := h.parsed.BGP.AcceptTimeout

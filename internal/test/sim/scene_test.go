@@ -34,7 +34,7 @@ func (s setup) newWorld(seed uint64, driver func(*World) Driver) (*World, error)
 	if err != nil {
 		return nil, err
 	}
-	return New(Options{Network: s.Network, Config: text, Seed: seed, Driver: driver})
+	return New(Options{Network: s.network(), Config: text, Seed: seed, Driver: driver})
 }
 
 func (w *scene) String() string { return fmt.Sprintf("%+v\n%s", w.setup, w.Trace()) }

@@ -27,6 +27,7 @@ type Script struct {
 
 	setup    setup
 	recorder *recorder
+	flaps    map[string]*flap // by the action that begins the fault
 }
 
 // Run executes a directive and returns its output. The oracle's findings stay in the World, for the caller to judge.
@@ -86,7 +87,7 @@ func (s *Script) createWorld(d *datadriven.TestData) error {
 	if err != nil {
 		return err
 	}
-	opts := Options{Network: s.setup.Network, Config: text, Seed: 1, Driver: newEngines}
+	opts := Options{Network: s.setup.network(), Config: text, Seed: 1, Driver: newEngines}
 	if s.Driver != nil {
 		opts.Driver = s.Driver
 		opts.Bubble = true

@@ -35,13 +35,15 @@ func TestScripts(t *testing.T) {
 		t.Run(strings.TrimSuffix(filepath.Base(path), ".txt"), func(t *testing.T) {
 			t.Parallel()
 			var script Script
-			defer func() {
-				if script.World != nil && datadriven.Verbose() {
-					t.Log("\n" + script.World.Trace())
-				}
-			}()
+			defer logTraceIfVerbose(t, &script)
 			datadriven.RunTest(t, path, script.Run)
 			known.checkAtEnd(t, script.World)
 		})
+	}
+}
+
+func logTraceIfVerbose(t *testing.T, script *Script) {
+	if script.World != nil && datadriven.Verbose() {
+		t.Log("\n" + script.World.Trace())
 	}
 }

@@ -27,12 +27,19 @@ type setup struct {
 	Group         string // makes all services one group
 	Ports         int    // how many of the clients' ports the services list for service probes
 	Family        family
-	AreaPerSite   bool // the file states an OSPF area for each site
+	AreaPerSite   bool // each site has its own OSPF area, and the file says so
 	TwoRouters    bool // each host has a session with both routers of its site, which forward as one
 	BFD           bool
 	StandbyProbes bool // also with Init, so that the other worlds show the failover rules alone
 	ExtraBGP      bool // with HostOSPF, the last service uses BGP, and routers reflect its route
 	Timers        timers
+}
+
+// network returns the network with what follows from the configuration.
+func (s setup) network() Network {
+	network := s.Network
+	network.OwnAreaFirst = s.AreaPerSite
+	return network
 }
 
 // family is the address family of a service's VIPs.

@@ -96,7 +96,7 @@ func (c *client) releaseIfFailed() {
 		// The withdrawal for a fault that is over may still be on its way.
 		s.interrupted = s.interrupted || (c.vip.Offers(s.home) && c.vip.pending > 0 && c.vip.forward(c.branch, c.flow) == nil)
 		return
-	case c.outlastsOutage(), c.isDroppedEverywhere(), c.vip.w.awaitsRouters(s.home):
+	case c.outlastsOutage(), c.isDroppedEverywhere(), c.vip.w.awaitsRouters(s.home, leastGapPatience):
 		s.interrupted = true
 		return
 	default:
@@ -117,7 +117,7 @@ func (c *client) couldStayAt(h *Host) bool {
 	w := c.vip.w
 	service := c.vip.Service
 	willing := h.On && !h.Stopping && h.Exports() && h.inOrder[service] && w.HasQuorum(h) && !w.isDrained(h, service)
-	return willing && c.servedBy(h) && c.vip.routingUnder(announcers{first: h})[c.path] == h
+	return willing && w.passesChecks(h, service) && c.servedBy(h) && c.vip.routingUnder(announcers{first: h})[c.path] == h
 }
 
 // outlastsOutage reports an outage that no move would end, and that a connection to the client's home may survive.
@@ -280,7 +280,7 @@ func (v *VIP) trackHosts() {
 		// The nodes have seen a fault that clients have run into for that long, and so must remember it.
 		proven := !history.failsSince.IsZero() && w.Now().Sub(history.failsSince) >= h.parsed.Cluster.LossTime/2
 		history.faulty = !works && (history.faulty || proven)
-		fit := h.On && h.hasSession() && w.Healthy(h, v.Service)
+		fit := h.On && h.hasSession() && w.passesChecks(h, v.Service)
 		if !fit || history.faulty {
 			history.unfitAt = w.Now()
 		}

@@ -48,11 +48,11 @@ func (n *node) standbyFindings() readiness.Findings {
 		for _, port := range readiness.PortsOf(s.Conf) {
 			holes := n.w.VIP(port.VIP.Addr()).blackHolesAt(n.Host)
 			switch {
-			case !holes.listens(port.Port):
+			case !n.seesListener(port.Port):
 				findings[port] = cluster.StandbyNoListener
 			case !hasNeighbour:
 				findings[port] = readiness.NoPeer
-			case holes.dropsStandbyProbe(port.Port):
+			case holes.dropsStandbyProbe(port.Port), n.wrongSignals.has(LostStandbyProbes):
 				findings[port] = cluster.StandbyDrops
 			default:
 				findings[port] = cluster.StandbyAccepts

@@ -36,4 +36,4 @@ func (w *World) extraLossTime() time.Duration {
 }
 
 // alarmBound is how long an outage may lack its alarm.
-func (w *World) alarmBound() time.Duration { return alarmBound + w.extraLossTime() }
+func (w *World) alarmBound() time.Duration { return w.patience(alarmBound + w.extraLossTime()) }

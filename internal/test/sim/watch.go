@@ -94,12 +94,14 @@ func (v *VIP) nextReport(h *Host, request clientwatch.Request) (r clientwatch.Re
 	}
 	seen := &v.captures[h.index]
 	isDue = !maps.Equal(r.Ports, seen.previous)
+	attemptsFail := false
 	for key, port := range r.Ports {
+		attemptsFail = attemptsFail || (!key.UDP && port.Failed+port.Refused > 0)
 		isQuiet := port == clientwatch.PortReport{Listener: port.Listener, QueueFull: port.QueueFull}
 		isDue = isDue || !isQuiet || r.Senders[key] != 0
 	}
 	seen.previous = r.Ports
-	return clientwatch.Report{Ports: r.Ports, Senders: r.Senders}, isDue
+	return clientwatch.Report{Ports: r.Ports, Senders: r.Senders, Connections: attemptsFail && v.hasTerminalsAt(h)}, isDue
 }
 
 // report returns what the watcher on a host would, since the last call.
@@ -118,7 +120,7 @@ func (v *VIP) report(h *Host, request clientwatch.Request) clientwatch.Report {
 		port := r.Ports[key]
 		port.Listener = clientwatch.Listens
 		port.QueueFull = h.BlackHoles.has(QueueFull)
-		if !h.BlackHoles.listens(number) {
+		if !h.seesListener(number) {
 			port.Listener = clientwatch.NoListener
 		}
 		if countsClients(request.Mode) {
@@ -131,7 +133,7 @@ func (v *VIP) report(h *Host, request clientwatch.Request) clientwatch.Report {
 			r.Before[key] = v.addEstablished(r.Before[key], h, number)
 		}
 	}
-	r.Connections = r.Connections || slices.ContainsFunc(v.clients, func(c *client) bool { return c.connection == h })
+	r.Connections = r.Connections || v.hasTerminalsAt(h)
 	r.Heard = len(seen.heard) - seen.counted
 	seen.counted = len(seen.heard)
 	seen.packets = false
@@ -139,6 +141,10 @@ func (v *VIP) report(h *Host, request clientwatch.Request) clientwatch.Report {
 	seen.reported = true
 	seen.attempts = slices.DeleteFunc(seen.attempts, func(a attempt) bool { return !a.knownAt.After(now) })
 	return r
+}
+
+func (v *VIP) hasTerminalsAt(h *Host) bool {
+	return slices.ContainsFunc(v.clients, func(c *client) bool { return c.connection == h })
 }
 
 func (n *Network) isUDP(port uint16) bool {

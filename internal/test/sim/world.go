@@ -122,6 +122,7 @@ type World struct {
 	routeChanges          int
 	overrides             map[overrideKey]overrideValue
 	faults                []loggedFault
+	hasFlapped            bool      // some fault of the run has come and gone
 	extraSteps            int       // how many steps a long run allows the engines beyond maxSteps
 	independentFaults     int       // if known: one cause, such as a failed database, may strike several hosts
 	lastEvent             time.Time // a fault, a repair or a command
@@ -157,7 +158,7 @@ type Host struct {
 	noticedAt         time.Time // gossip does not notice its loss before
 	timedOut          bool      // its sessions have ended, or not begun, because it is silent or paused
 	neverConnected    bool      // since its start
-	lacksVIPRoutes    bool      // its own table does, and not those of the routers
+	wrongSignals      WrongSignal
 	sessionTimer      time.Time
 }
 
@@ -332,7 +333,7 @@ func (w *World) works(h *Host, service string) bool {
 
 // canServe reports that a host could announce a healthy service, whatever becomes of its clients' packets.
 func (w *World) canServe(h *Host, service string) bool {
-	return h.On && !h.Stopping && !h.interrupted() && w.Healthy(h, service) && h.Exports()
+	return h.On && !h.Stopping && !h.interrupted() && w.passesChecks(h, service) && h.Exports()
 }
 
 // Able reports that a host is in a service's takeover order, runs, works and can export.
