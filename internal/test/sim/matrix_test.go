@@ -82,7 +82,14 @@ func TestMatrix(t *testing.T) {
 	if len(cases) == 0 {
 		t.Fatal("no case matches the flags")
 	}
-	runCases(t, cases, func(id caseID, findings []Finding) bool { return known.check(t, id, findings) })
+	if *recordFlag != "" {
+		runCases(t, cases, func(caseID, []Finding) bool { return true }).record(t, *recordFlag)
+		return
+	}
+	costs := runCases(t, cases, func(id caseID, findings []Finding) bool { return known.check(t, id, findings) })
+	if *againstFlag != "" {
+		costs.compare(t, *againstFlag)
+	}
 }
 
 // TestRandomTriples searches new seeds for failures that no known case with fewer faults explains.
@@ -151,7 +158,9 @@ func TestCaseIsRepeatable(t *testing.T) {
 }
 
 // runCases runs cases on all cores, passes their findings to check one at a time, and logs the totals.
-func runCases(t *testing.T, cases []*matrixCase, check func(caseID, []Finding) bool) {
+// It returns what each case has cost its clients.
+func runCases(t *testing.T, cases []*matrixCase, check func(caseID, []Finding) bool) (costs caseCosts) {
+	costs = caseCosts{}
 	const maxTraces = 3
 	var (
 		mu      sync.Mutex
@@ -175,6 +184,7 @@ func runCases(t *testing.T, cases []*matrixCase, check func(caseID, []Finding) b
 					totals.addCase(c, result.after)
 				}
 				totals.addRun(c, &result)
+				costs.add(c, &result)
 				for _, wait := range result.excused {
 					t.Logf("excused: %s: %s", c.id(false), wait)
 				}
@@ -192,11 +202,13 @@ func runCases(t *testing.T, cases []*matrixCase, check func(caseID, []Finding) b
 	close(queue)
 	workers.Wait()
 	t.Logf("%d runs\n%s", len(cases), totals)
+	return costs
 }
 
 type caseResult struct {
 	before, after []Finding // before and after the repair
 	excused       []ExcusedWait
+	waited        time.Duration // the sum of the waits of the client that has waited most
 	resets        int
 	trace         string
 	err           error
@@ -213,7 +225,7 @@ func (c *matrixCase) start(driver func(*World) Driver) (*World, error) {
 		return nil, err
 	}
 	w.independentFaults = cmp.Or(c.independentFaults, len(c.faults))
-	if c.watchFor > 0 {
+	if c.watchFor > 0 || slices.ContainsFunc(c.faults, fault.flaps) {
 		w.extraSteps = longRunSteps
 	}
 	for _, h := range w.Hosts {
@@ -275,6 +287,9 @@ func (c *matrixCase) run(driver func(*World) Driver) (result caseResult) {
 	}
 	for _, service := range c.setup.services() {
 		result.resets += w.takeResets(service)
+	}
+	for _, client := range w.clients {
+		result.waited = max(result.waited, client.waited)
 	}
 	result.excused = w.TakeExcusedWaits()
 	result.trace = w.Trace()
