@@ -36,6 +36,8 @@ type Network struct {
 
 	tb          testing.TB
 	fixedRoutes int // the number of addresses that AnnounceFixedRoute has taken
+
+	atmInEachSite bool
 }
 
 // Start builds the network as it was before rhid came, and waits until its WAN is up.
@@ -60,6 +62,8 @@ type Deployment struct {
 	EditFiles func(dir string)
 	// ManagementGossip moves gossip from the uplinks to the management link. It needs NoMonitor, and excludes AtOnce.
 	ManagementGossip bool
+	// ATMInEachSite gives the service atm `scope: site`. It is then at home on lb-bj-1 and lb-sh-1.
+	ATMInEachSite bool
 	// NoMonitor leaves Prometheus and Alertmanager out.
 	NoMonitor bool
 	// AtOnce starts the nodes together with the routers, as containerlab does, and not when the WAN is up.
@@ -80,6 +84,9 @@ func StartDeployment(tb testing.TB, d Deployment) *Network {
 	if d.ManagementGossip {
 		moveGossipToManagement(tb, generated)
 	}
+	if d.ATMInEachSite {
+		activateATMInEachSite(tb, generated)
+	}
 	if d.EditFiles != nil {
 		d.EditFiles(generated)
 	}
@@ -89,6 +96,10 @@ func StartDeployment(tb testing.TB, d Deployment) *Network {
 	n := start(tb, d.Protocol, generated, lab.Options{Rhid: rhid, Skip: func(_, line string) bool {
 		return (d.NoMonitor && strings.HasSuffix(line, "boot.sh monitor")) || (!d.AtOnce && strings.HasSuffix(line, "boot.sh node"))
 	}})
+	n.atmInEachSite = d.ATMInEachSite
+	if d.ATMInEachSite && d.Protocol == BGP {
+		n.preferNearSite()
+	}
 	if !d.AtOnce {
 		for _, node := range Nodes() {
 			n.Node(node).Must("sh", "/lab/files/boot.sh", "node")
@@ -108,9 +119,17 @@ func Nodes() []string { return []string{"lb-bj-1", "lb-bj-2", "lb-sh-1", "lb-sh-
 // That may take a fail-back after the default hold-down.
 func (n *Network) AwaitServicesAtHome() {
 	n.tb.Helper()
-	mainNodes := map[string]string{"atm": "lb-bj-1", "pos": "lb-bj-2", "counter": "lb-sh-1", "esign": "lb-sh-2"}
+	mainNodes := map[string][]string{"atm": {"lb-bj-1"}, "pos": {"lb-bj-2"}, "counter": {"lb-sh-1"}, "esign": {"lb-sh-2"}}
+	if n.atmInEachSite {
+		mainNodes["atm"] = []string{"lb-bj-1", "lb-sh-1"}
+	}
 	isAway := func(s control.Service) bool {
-		return s.State != control.StateUp || len(s.Holders) != 1 || s.Holders[0].Node != mainNodes[s.Name] || len(s.Handovers) > 0
+		var active []string
+		for _, holder := range s.Holders {
+			active = append(active, holder.Node)
+		}
+		slices.Sort(active)
+		return s.State != control.StateUp || !slices.Equal(active, mainNodes[s.Name]) || len(s.Handovers) > 0
 	}
 	for _, name := range Nodes() {
 		node := n.Node(name)
