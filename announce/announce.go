@@ -139,6 +139,9 @@ type Place struct {
 	Host  bool       `json:"-"`              // on this host only: another place reports whether the network has the route
 	Lost  bool       `json:"-"`              // installed, but the routing daemon reports it missing
 	Doubt Doubt      `json:"-"`              // set where Pending or Refused is only inferred
+
+	// Continued means that the route's LSA has continued the sequence numbers of its last withdrawal, so no router rejects it as old.
+	Continued bool `json:"-"`
 }
 
 // Doubt is the reason to believe that a router does not use a route that it has received.

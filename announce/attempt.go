@@ -225,6 +225,6 @@ func (o *prefixState) repaired(now time.Time) {
 
 func samePlaces(a, b []Place) bool {
 	return slices.EqualFunc(a, b, func(x, y Place) bool {
-		return x.Name == y.Name && x.State == y.State && x.Why == y.Why && x.Best == y.Best
+		return x.Name == y.Name && x.State == y.State && x.Why == y.Why && x.Best == y.Best && x.Continued == y.Continued
 	})
 }

@@ -113,6 +113,13 @@ func (w *World) Configure(s Settings) {
 	w.rereadAll()
 }
 
+// KeepFlushedLSAs is [readback.Readback.KeepFlushedLSAs]. It does nothing without read-back.
+func (w *World) KeepFlushedLSAs(until time.Time) {
+	if w.back != nil {
+		w.back.KeepFlushedLSAs(until)
+	}
+}
+
 // Close closes the sockets; call it after Run returns. Installed routes and addresses stay in the kernel.
 func (w *World) Close() error {
 	w.owner.release()

@@ -125,6 +125,7 @@ func (f *confirmation) place(d *readback.Daemon, p netip.Prefix, here bool) (pla
 	if here {
 		place.State, place.Why = announced(d, a, fresh)
 		place.Lost = fresh && !a.Has && a.Fault == "" && a.Helper == "" && !a.Stub
+		place.Continued = a.Continued
 	} else {
 		place.State, place.Why = withdrawn(d, a, fresh)
 	}

@@ -20,10 +20,11 @@ func (n adjacencies) onlyStub() bool { return n.full == 0 && n.stub > 0 }
 
 type answer struct {
 	adjacencies
-	has     map[netip.Prefix]bool // self-originated prefixes in the OSPF database
-	clients map[string]bool       // daemons connected to zebra
-	roles   string                // changes when a full adjacency is set up again, or its routers get other roles
-	types   lsaTypes              // what FRR's neighbours need; 0 if they do not show it
+	has     map[netip.Prefix]bool   // self-originated prefixes in the OSPF database
+	own     map[netip.Prefix]ownLSA // the LSAs of ospfd, including flushed ones; only for lsaKeeper.learn
+	clients map[string]bool         // daemons connected to zebra
+	roles   string                  // changes when a full adjacency is set up again, or its routers get other roles
+	types   lsaTypes                // what FRR's neighbours need; 0 if they do not show it
 }
 
 // maxAge is the age of an LSA that is being flushed (RFC 2328, appendix B).

@@ -9,5 +9,7 @@
 // otherwise it follows Settings.Interval. Queries are limited to about a tenth of the time, so that polling a
 // large database does not overload the routing daemon.
 //
+// The only command that is not a query is that of [Readback.KeepFlushedLSAs].
+//
 // An [OriginFinder] asks the same daemons which other routers advertise a VIP.
 package readback

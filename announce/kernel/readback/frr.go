@@ -95,9 +95,22 @@ func askFRR(
 	}
 }
 
-func askOspfd(c *conn) (answer, error) { return askFRR(c, askOspfdDatabase, askOspfdNeighbours) }
+func askOspfd(c *conn) (answer, error) {
+	own := map[netip.Prefix]ownLSA{}
+	database := func(c *conn, lsaType lsaTypes) (map[netip.Prefix]bool, error) {
+		lsas, err := askOspfdDatabase(c, lsaType)
+		if err != nil {
+			return nil, err
+		}
+		addOwnLSAs(own, lsas)
+		return livePrefixes(lsas)
+	}
+	response, err := askFRR(c, database, askOspfdNeighbours)
+	response.own = own
+	return response, err
+}
 
-func askOspfdDatabase(c *conn, lsaType lsaTypes) (map[netip.Prefix]bool, error) {
+func askOspfdDatabase(c *conn, lsaType lsaTypes) ([]externalLSA, error) {
 	if lsaType == type5 {
 		return show(c, "show ip ospf database external self-originate", parseOspfd, parseOspfdText)
 	}
@@ -187,13 +200,26 @@ func parseClients(b []byte) map[string]bool {
 
 // externalLSA is an AS-external LSA. Its link state ID is the network address, with host bits set if two IDs would collide.
 type externalLSA struct {
-	ID   string `json:"linkStateId"`
-	Age  int    `json:"lsaAge"`
-	Bits int    `json:"networkMask"`
+	ID       string `json:"linkStateId"`
+	Age      int    `json:"lsaAge"`
+	Bits     int    `json:"networkMask"`
+	Sequence any    `json:"lsaSeqNumber"` // a hexadecimal string; any other form is ignored
+}
+
+func (lsa *externalLSA) prefix() (netip.Prefix, error) {
+	a, err := netip.ParseAddr(lsa.ID)
+	if err != nil || !a.Is4() {
+		return netip.Prefix{}, fmt.Errorf("link state ID %q is not an IPv4 address", lsa.ID)
+	}
+	p, err := a.Prefix(lsa.Bits)
+	if err != nil {
+		return netip.Prefix{}, fmt.Errorf("LSA %s: %w", lsa.ID, err)
+	}
+	return p, nil
 }
 
 // parseOspfd accepts both the FRR 8.4 format (LSAs keyed by ID) and that of later versions (a list).
-func parseOspfd(b []byte) (map[netip.Prefix]bool, error) {
+func parseOspfd(b []byte) ([]externalLSA, error) {
 	var reply struct {
 		ByID map[string]externalLSA `json:"AS External Link States"`
 		List []externalLSA          `json:"asExternalLinkStates"`
@@ -205,20 +231,16 @@ func parseOspfd(b []byte) (map[netip.Prefix]bool, error) {
 		lsa.ID = id
 		reply.List = append(reply.List, lsa)
 	}
-	return livePrefixes(reply.List)
+	return reply.List, nil
 }
 
 // livePrefixes returns the prefixes of the LSAs that are not being flushed.
 func livePrefixes(lsas []externalLSA) (map[netip.Prefix]bool, error) {
 	has := map[netip.Prefix]bool{}
 	for _, lsa := range lsas {
-		a, err := netip.ParseAddr(lsa.ID)
-		if err != nil || !a.Is4() {
-			return nil, fmt.Errorf("link state ID %q is not an IPv4 address", lsa.ID)
-		}
-		p, err := a.Prefix(lsa.Bits)
+		p, err := lsa.prefix()
 		if err != nil {
-			return nil, fmt.Errorf("LSA %s: %w", lsa.ID, err)
+			return nil, err
 		}
 		if lsa.Age < maxAge {
 			has[p] = true

@@ -10,10 +10,10 @@ import (
 // This file parses the text output of FRR, for commands whose JSON is missing from FRR 7.5 or differs between versions.
 
 // parseOspfdText reads one paragraph for each LSA, which begins with its age.
-func parseOspfdText(b []byte) (map[netip.Prefix]bool, error) {
+func parseOspfdText(b []byte) ([]externalLSA, error) {
 	var lsas []externalLSA
 	for _, paragraph := range strings.Split(string(b), "LS age:")[1:] {
-		lsa := externalLSA{ID: wordAfter(paragraph, "Link State ID:")}
+		lsa := externalLSA{ID: wordAfter(paragraph, "Link State ID:"), Sequence: wordAfter(paragraph, "LS Seq Number:")}
 		var err error
 		if lsa.Age, err = strconv.Atoi(firstWord(paragraph)); err != nil {
 			return nil, fmt.Errorf("reading the age of LSA %s: %w", lsa.ID, err)
@@ -23,7 +23,7 @@ func parseOspfdText(b []byte) (map[netip.Prefix]bool, error) {
 		}
 		lsas = append(lsas, lsa)
 	}
-	return livePrefixes(lsas)
+	return lsas, nil
 }
 
 // parseOspf6dText reads a table with the columns Type, LSId, AdvRouter, Age, SeqNum and Payload.

@@ -117,7 +117,7 @@ func TestFRRWithoutJSON(t *testing.T) {
 
 func TestMalformedFRRText(t *testing.T) {
 	for _, field := range []string{"19", "10.8.0.255", "/24"} {
-		if _, err := parseOspfdText([]byte(strings.Replace(ospfdText, field, "?", 1))); err == nil {
+		if _, err := live(parseOspfdText)([]byte(strings.Replace(ospfdText, field, "?", 1))); err == nil {
 			t.Errorf("ospfd: no error without %s", field)
 		}
 	}

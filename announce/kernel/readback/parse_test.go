@@ -75,15 +75,15 @@ func TestParse(t *testing.T) {
 		want  []string
 		err   string
 	}{
-		{"ospfd", parseOspfd, ospfdReply, []string{"10.255.0.20/32", "10.8.0.0/24"}, ""},
-		{"ospfd, later", parseOspfd, `{"routerId":"10.1.0.11","asExternalLinkStates":[` +
+		{"ospfd", live(parseOspfd), ospfdReply, []string{"10.255.0.20/32", "10.8.0.0/24"}, ""},
+		{"ospfd, later", live(parseOspfd), `{"routerId":"10.1.0.11","asExternalLinkStates":[` +
 			`{"lsaAge":5,"linkStateId":"10.255.0.20","networkMask":32},` +
 			`{"lsaAge":3600,"linkStateId":"10.255.0.21","networkMask":32}]}`, []string{"10.255.0.20/32"}, ""},
-		{"ospfd without OSPF", parseOspfd, "\n", []string{}, ""},
-		{"ospfd, other text", parseOspfd, "% OSPF is not enabled", nil, "not JSON"},
-		{"ospfd, cut", parseOspfd, ospfdReply[:80], nil, "not as expected"},
-		{"ospfd, no address", parseOspfd, `{"AS External Link States":{"x":{"networkMask":32}}}`, nil, "not an IPv4 address"},
-		{"ospfd, no mask", parseOspfd, `{"AS External Link States":{"10.0.0.1":{"networkMask":40}}}`, nil, "LSA 10.0.0.1"},
+		{"ospfd without OSPF", live(parseOspfd), "\n", []string{}, ""},
+		{"ospfd, other text", live(parseOspfd), "% OSPF is not enabled", nil, "not JSON"},
+		{"ospfd, cut", live(parseOspfd), ospfdReply[:80], nil, "not as expected"},
+		{"ospfd, no address", live(parseOspfd), `{"AS External Link States":{"x":{"networkMask":32}}}`, nil, "not an IPv4 address"},
+		{"ospfd, no mask", live(parseOspfd), `{"AS External Link States":{"10.0.0.1":{"networkMask":40}}}`, nil, "LSA 10.0.0.1"},
 		{"ospf6d", parseOspf6d, ospf6dReply, []string{"fd00:255::20/128"}, ""},
 		{"ospf6d, no prefix", parseOspf6d, `{"asScopedLinkStateDb":[{"lsa":[{"payload":"x"}]}]}`, nil, "reading an LSA"},
 		{"bird", bird, birdState, []string{"10.255.0.20/32", "fd00:255::20/128"}, ""},
@@ -188,9 +188,9 @@ func FuzzParse(f *testing.F) {
 				}
 			}
 		}
-		check(parseOspfd(b))
+		check(live(parseOspfd)(b))
 		check(parseOspf6d(b))
-		check(parseOspfdText(b))
+		check(live(parseOspfdText)(b))
 		check(parseOspf6dText(b))
 		birdStubNeighbours(strings.Split(string(b), "\n"))
 		all, err := parseOspf6dNeighbourText(b)
@@ -213,4 +213,15 @@ func FuzzParse(f *testing.F) {
 		err = ownExternals(lines, has)
 		check(has, err)
 	})
+}
+
+// live makes a parser of ospfd's LSAs return their prefixes, as the other parsers do.
+func live(parse func([]byte) ([]externalLSA, error)) func([]byte) (map[netip.Prefix]bool, error) {
+	return func(b []byte) (map[netip.Prefix]bool, error) {
+		lsas, err := parse(b)
+		if err != nil {
+			return nil, err
+		}
+		return livePrefixes(lsas)
+	}
 }

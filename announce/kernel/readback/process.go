@@ -38,6 +38,7 @@ type process struct {
 	ask        func(*conn) (answer, error)
 	inspect    func(*Instance, *conn) error // reads its interfaces and LSAs; nil for zebra
 	client     string                       // zebra client name, or "" if it is not a client
+	keeper     *lsaKeeper                   // nil except for ospfd
 
 	log      *slog.Logger
 	interval time.Duration
@@ -73,7 +74,8 @@ func (p *process) answerFor(prefix netip.Prefix) Answer {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return Answer{
-		Has: p.has[prefix], Full: p.full, Stub: p.onlyStub(), Unlinked: p.links.isFault(),
+		Continued: p.has[prefix] && p.keeper != nil && p.keeper.hasContinued(prefix),
+		Has:       p.has[prefix], Full: p.full, Stub: p.onlyStub(), Unlinked: p.links.isFault(),
 		Ack: p.ack(prefix), Asked: p.asked, Fault: p.faultLocked(),
 		Gone: p.refused != nil, Stale: p.refused != nil && time.Since(p.silent) < deadInterval,
 	}
@@ -130,6 +132,9 @@ func (p *process) session(ctx context.Context) error {
 	stop := context.AfterFunc(ctx, func() { c.Close() })
 	defer stop()
 	control := &conn{Conn: c, vrf: p.vrf}
+	if p.keeper != nil {
+		p.keeper.learn(nil) // The process may have restarted.
+	}
 	for ctx.Err() == nil {
 		began := time.Now()
 		control.late = func() { p.late(began) }
@@ -138,6 +143,7 @@ func (p *process) session(ctx context.Context) error {
 			return err
 		}
 		p.learn(response, began)
+		p.restartTimerIfDue(ctx)
 		p.checkLinks(control)
 		if err := control.idle(ctx, p.wake, p.pause()); err != nil {
 			return err
@@ -211,6 +217,9 @@ func (p *process) learn(response answer, asked time.Time) {
 	wasOverdue := p.setupOverdue
 	p.acks.learn(p.answer, response, asked)
 	news = news || p.setupOverdue != wasOverdue
+	if p.keeper != nil {
+		p.keeper.learn(response.own)
+	}
 	p.answer = response
 	p.asked = asked
 	p.cost.Record(min(time.Since(asked), responseTimeout)) // any excess was a stall, not the cost of the query
@@ -236,6 +245,11 @@ func (p *process) pause() time.Duration {
 		gap = fastPollInterval
 	case p.pending():
 		gap = min(pendingPollInterval, p.interval)
+	}
+	if p.keeper != nil {
+		if wait, needed := p.keeper.untilRestart(); needed {
+			gap = min(gap, wait)
+		}
 	}
 	return max(gap, p.cost.Rest(minPauseRatio))
 }

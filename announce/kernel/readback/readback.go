@@ -58,6 +58,9 @@ type Answer struct {
 	Full  int       // number of fully adjacent neighbours
 	Ack   Ack       // acknowledgement of the announcement or withdrawal
 	Asked time.Time // start of the last successful query; zero if there was none
+	// Continued is true if the LSA has continued the sequence numbers of a withdrawn one, so that no router takes it for an old one.
+	// Only ospfd reports it.
+	Continued bool
 	// Stub is true if Full is 0 because all neighbours are in stub areas.
 	Stub bool
 	// Unlinked is true if the routers cannot use any of the full adjacencies; see [Instance.IsUnlinked].
@@ -120,8 +123,11 @@ func New(s Settings, log *slog.Logger) *Readback {
 		vtyOf := func(name string) func(context.Context) (net.Conn, error) {
 			return dialer(filepath.Join(s.FRRDirectory, name+".vty"))
 		}
+		keeper := &lsaKeeper{restartTimer: func(ctx context.Context) error {
+			return restartMaxAgeTimer(ctx, filepath.Join(s.FRRDirectory, "ospfd.vty"), s.VRF)
+		}}
 		add(&Daemon{Name: FRR, Title: "FRR", Slow: frrSlow},
-			&process{name: "ospfd", dial: vtyOf("ospfd"), ipv4: true, client: "ospf", ask: askOspfd, inspect: (*Instance).readFRR},
+			&process{name: "ospfd", dial: vtyOf("ospfd"), ipv4: true, client: "ospf", ask: askOspfd, inspect: (*Instance).readFRR, keeper: keeper},
 			&process{name: "ospf6d", dial: vtyOf("ospf6d"), ipv6: true, client: "ospf6", ask: askOspf6d, inspect: (*Instance).readFRR},
 			&process{name: "zebra", dial: vtyOf("zebra"), ask: askZebra})
 	}
