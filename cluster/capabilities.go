@@ -44,6 +44,10 @@ const CapabilityGroupWait = "group-wait"
 // CapabilityStandbyOrder means that the node's election honours services.State.Blocked and Restarted.
 const CapabilityStandbyOrder = "standby-order"
 
+// CapabilityKeptLSAs means that the node reads back from FRR, and has it keep its flushed LSAs as long as all nodes do.
+// It depends on the configuration, so Capabilities does not list it.
+const CapabilityKeptLSAs = "kept-lsas"
+
 const maxCapabilities = 256
 
 // Capabilities returns this version's capabilities, for State.Capabilities. The names are part of the

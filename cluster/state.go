@@ -105,6 +105,9 @@ type ServiceState struct {
 	// Undelivered means that no router has received the sender's BGP route (an observation). So the route is really
 	// missing, and not merely hidden behind a better route of another node.
 	Undelivered bool `json:"undelivered,omitempty"`
+	// ContinuesLSAs means that the sender's OSPF routes have continued the sequence numbers of their last withdrawal (an
+	// observation). So no router takes them for old ones.
+	ContinuesLSAs bool `json:"continues_lsas,omitempty"`
 
 	// Readiness is nil unless the sender tests itself with standby probes. The value must not be modified.
 	Readiness *Readiness `json:"standby_probes,omitempty"`

@@ -5,7 +5,7 @@ import "slices"
 // SameServiceState reports whether two states are the same in every field. An empty list equals a nil one.
 func SameServiceState(s, o ServiceState) bool {
 	sameExport := s.Places == o.Places && s.Of == o.Of && s.Sent == o.Sent && s.Left == o.Left &&
-		s.Refused == o.Refused && s.Undelivered == o.Undelivered
+		s.Refused == o.Refused && s.Undelivered == o.Undelivered && s.ContinuesLSAs == o.ContinuesLSAs
 	sameEvidence := slices.Equal(s.Misses, o.Misses) && slices.EqualFunc(s.Paths, o.Paths, samePath) && s.Unprobed == o.Unprobed &&
 		s.LANFault == o.LANFault
 	sameHandover := s.Handover == o.Handover && s.Backup == o.Backup &&

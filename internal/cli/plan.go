@@ -296,7 +296,8 @@ func printRecovery(w page, effects []services.Effect) {
 			w.say("  just after another move: up to %.1f s more, because OSPF routers drop an update that follows sooner (kernel.spacing)",
 				float64(shared.AfterMoveMS)/1000)
 			w.say("  not included: the routers' own SPF delay, up to 10 s if they drop an LSA, and up to 20 s if FRR rejects a route " +
-				"that returns within a minute; faster timers on the routers shorten these")
+				"that returns within a minute from a host with FRR before 8.4, without read-back, or after a reboot; " +
+				"faster timers on the routers shorten these")
 		}
 	}
 }

@@ -44,6 +44,11 @@ type Kernel interface {
 	Close() error
 }
 
+// lsaKeeper is a Kernel that can reach the host's FRR. That of a shadow must not.
+type lsaKeeper interface{ KeepFlushedLSAs(until time.Time) }
+
+var _ lsaKeeper = (*kernel.World)(nil)
+
 // Speaker holds the BGP sessions; see bgp.Speaker.
 type Speaker interface {
 	announce.Target

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"rhid/announce/kernel/readback"
 	"rhid/checks"
 	"rhid/cluster"
 	"rhid/internal/api/control"
@@ -77,6 +78,7 @@ func newLoop(d *Daemon, m *model.Model) *loop {
 	l.engine = failover.New(m, failover.Options{
 		Version: d.opts.Version, Holds: holds, StepDowns: stepDowns, Chains: chains, OpenPaths: paths,
 		PathProbes: d.prober != nil, ClientWatch: d.clients != nil, StandbyProbes: d.standby != nil,
+		KeepsLSAs: slices.Contains(m.Kernel.Readback.From, readback.FRR),
 	}, now)
 	return l
 }
@@ -212,6 +214,9 @@ func (l *loop) applyEffects(effects failover.Effects, began time.Time) {
 	if effects.Wanted != nil {
 		l.d.announcer.Set(effects.Wanted, effects.Complete)
 		runtime.Gosched()
+	}
+	if world, ok := l.d.world.(lsaKeeper); ok && !effects.KeepLSAsUntil.IsZero() {
+		world.KeepFlushedLSAs(effects.KeepLSAsUntil)
 	}
 	if effects.Elected {
 		l.pace.Decisions.Add(time.Since(began))

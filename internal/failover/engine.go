@@ -37,6 +37,7 @@ type Options struct {
 	ClientWatch bool                         // the caller answers Effects.WatchClients, with ClientsObserved
 
 	StandbyProbes bool // the caller sends StandbyTested while cluster.standby_probes is set
+	KeepsLSAs     bool // the caller passes Effects.KeepLSAsUntil to the host's FRR
 }
 
 // Engine wires the stages together, and owns their state and timers. It is not safe for concurrent use.
@@ -74,7 +75,8 @@ type Engine struct {
 	wanted    []*announce.VIP
 	holds     map[string]Hold
 	stepDowns map[string]recovery.StepDown
-	effects   Effects // of the current Step
+	keptLSAs  observed.KeptLSAs // as of the last Step
+	effects   Effects           // of the current Step
 }
 
 // Effects is what the caller of Step must carry out. Its slices and maps are valid until the next Step.
@@ -113,6 +115,8 @@ type Effects struct {
 	Unheard *pathprobe.Unheard
 	// Sampling has the changed arguments of pathprobe.Prober.SetSampling.
 	Sampling map[netip.Prefix]int
+	// KeepLSAsUntil is the argument of kernel.World.KeepFlushedLSAs, or zero if it is unchanged.
+	KeepLSAsUntil time.Time
 	// EndedShifts lists the overrides to clear.
 	EndedShifts []EndedShift
 	// Exports has the VIPs whose read-back status has changed, as path probes correct it.
@@ -184,6 +188,10 @@ func (e *Engine) Step(now time.Time, events ...Event) Effects {
 func (e *Engine) takeEffects() Effects {
 	e.publishNetwork()
 	out := e.effects
+	if kept := e.network.KeptLSAs; kept != e.keptLSAs {
+		e.keptLSAs = kept
+		out.KeepLSAsUntil = kept.Until
+	}
 	out.Journal = e.node.Journal
 	out.Exports = e.exports.TakeChanges()
 	out.Complete = e.undecided == 0

@@ -20,6 +20,9 @@ func (e *Engine) resetPublished() {
 	if e.opts.StandbyProbes {
 		e.node.Published.Capabilities = append(e.node.Published.Capabilities, cluster.CapabilityStandbyProbes)
 	}
+	if e.opts.KeepsLSAs {
+		e.node.Published.Capabilities = append(e.node.Published.Capabilities, cluster.CapabilityKeptLSAs)
+	}
 	if m.Config.DNS != nil {
 		e.node.Published.Capabilities = append(e.node.Published.Capabilities, cluster.CapabilityDNSRestart)
 	}
@@ -53,6 +56,9 @@ func (e *Engine) publishService(s *service) {
 		if state.Announcing {
 			published.Load++
 		}
+	}
+	if old.Announcing && !state.Announcing { // The peers act on the same change, so all hosts keep their LSAs equally long.
+		s.evidence.KeepFlushedLSAs()
 	}
 	s.view.Recheck() // The stages read this node's state as they read a peer's, so they have seen the old one.
 	published.Services[s.view.Name] = state
@@ -89,6 +95,7 @@ func (s *service) published(phase Phase) cluster.ServiceState {
 	if phase >= Withdrawing { // A stopping daemon withdraws its routes, whatever the plan says.
 		state.Announcing = false
 	}
+	state.ContinuesLSAs = state.Announcing && s.export.ContinuesLSAs()
 	state.Defers = s.plan.Defers()
 	state.Paths, state.Misses = s.evidence.Published()
 	if state.Handover != cluster.HandoverNone {

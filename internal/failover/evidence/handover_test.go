@@ -220,7 +220,26 @@ func TestSuccessors(t *testing.T) {
 	returnsAfter := func(pause time.Duration) step {
 		return inTurn(steady("a2"), says("a2", noRoute), wait(pause), elected("a2"))
 	}
+	continues := func(s *cluster.ServiceState) { s.ContinuesLSAs = true }
+	hostsKeepLSAs := func(w *world) {
+		w.node.Published.Capabilities = []string{cluster.CapabilityKeptLSAs}
+		for _, peer := range w.node.Cluster.Nodes {
+			peer.State.Capabilities = append(peer.State.Capabilities, cluster.CapabilityKeptLSAs)
+		}
+	}
+	// a2 withdraws, this node withdraws after the first pause, and a2 returns after the second.
+	returnsAfterOtherWithdrawal := func(first, second time.Duration) step {
+		withdraws := func(w *world) { w.KeepFlushedLSAs() }
+		return inTurn(with(viaKernel), steady("a2"), says("a2", noRoute), wait(first), withdraws, wait(second), elected("a2"))
+	}
 	check(t, flag(func(s handover.Successors) bool { return s.MayBeRejected }),
+		when("rejected: FRR has continued", false, with(viaKernel), returnsAfter(time.Minute), says("a2", continues)),
+		when("rejected: IPv6", false, hostsKeepLSAs, with(onlyIPv6), returnsAfter(time.Minute)),
+		when("rejected: IPv6 at an unknown routing daemon", true, with(onlyIPv6), returnsAfter(time.Minute)),
+		when("rejected: another host keeps it", true, hostsKeepLSAs, returnsAfterOtherWithdrawal(time.Minute, time.Minute)),
+		when("rejected: no host keeps it", false, returnsAfterOtherWithdrawal(time.Minute, time.Minute)),
+		when("rejected: kept no longer", false, hostsKeepLSAs, returnsAfterOtherWithdrawal(time.Minute, timing.FlushedLSAMemory)),
+		when("rejected: forgotten before", false, hostsKeepLSAs, returnsAfterOtherWithdrawal(timing.FlushedLSAMemory, time.Second)),
 		when("rejected: a quick return", true, with(viaKernel), returnsAfter(time.Minute)),
 		when("rejected: for a while", true, with(viaKernel), returnsAfter(time.Minute), wait(timing.RejectedLSA-time.Second)),
 		when("rejected: accepted by now", false, with(viaKernel), returnsAfter(time.Minute), wait(timing.RejectedLSA)),

@@ -90,23 +90,30 @@ func (s *Service) lsaDueAt(successor *cluster.NodeView) time.Time {
 //
 // For FlushedLSAMemory (70 s), an FRR router may remember the withdrawal after the host has forgotten it. It then takes the new
 // LSA for an old one, until RejectedLSA (20 s) after the announcement. A shorter convergence_time ends that wait sooner.
+// Another host remembers for as long as the hosts keep their flushed LSAs. There is no wait if the successor reports that it has
+// continued its sequence numbers, or if it runs FRR and all VIPs are IPv6, because ospf6d gives each announcement a new ID.
 // BIRD on the host forgets only when it restarts, which is assumed if the successor has been away since its withdrawal.
 //
 // Without this rule, a quick fail-back would withdraw the only route that those routers have, and their clients would fail.
 //
-// Script: wait-for-rejected-lsa.
+// Scripts: wait-for-rejected-lsa, kept-lsa-needs-no-wait.
 func (s *Service) mayBeRejected(successor *cluster.NodeView) bool {
 	conf := s.view.Node.Config()
 	route := s.facts.Peer(successor.Name)
 	announcedAt := cmp.Or(route.AnnouncingSince, successor.Since) // An unheard successor takes over soon after it has lost contact.
-	hasReturned := !route.FlushedAt.IsZero() && announcedAt.Sub(route.FlushedAt) < timing.FlushedLSAMemory
-	hostRemembers := conf.Kernel.IsBIRD() && successor.Since.Before(route.FlushedAt)
+	hasReturned := !route.FlushedAt.IsZero() && announcedAt.Before(s.facts.ForgottenAt(successor.Name))
+	birdRemembers := conf.Kernel.IsBIRD() && successor.Since.Before(route.FlushedAt)
+	frrRemembers := successor.Liveness == cluster.Alive && successor.Service(s.view.Name).ContinuesLSAs
+	getsNewLSAs := successor.State.Has(cluster.CapabilityKeptLSAs) && !s.facts.HasIPv4LSAs() // That capability implies FRR.
 	dependsOnOSPF := s.view.Via(model.ViaKernel) && !s.usesBGP()
-	if !hasReturned || !dependsOnOSPF || hostRemembers {
+	if !hasReturned || !dependsOnOSPF || birdRemembers || frrRemembers || getsNewLSAs {
 		return false
 	}
 	return s.view.Within(announcedAt, min(timing.RejectedLSA, conf.Cluster.ConvergenceTime))
 }
+
+// KeepFlushedLSAs records that this node has withdrawn the service; see [observed.Service.KeepFlushedLSAs].
+func (s *Service) KeepFlushedLSAs() { s.facts.KeepFlushedLSAs() }
 
 // MayFillInFor decides whether a node whose LAN has lost its OSPF routes keeps its route beside that of a successor in another site.
 //

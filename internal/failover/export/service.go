@@ -108,5 +108,22 @@ func (s *Service) hasVanished() bool {
 // only because the routing daemon prefers another node's.
 func (s *Service) Undelivered() bool { return s.isMissing() && !s.view.Via(model.ViaKernel) }
 
+// ContinuesLSAs reports whether the service has IPv4 VIPs in OSPF, and all their LSAs have continued their sequence numbers.
+func (s *Service) ContinuesLSAs() bool {
+	continued := false
+	for _, vip := range s.view.VIPs() {
+		for _, place := range s.table.vips[vip].Routes[model.ViaKernel].Places {
+			if place.Host || !vip.Addr().Is4() {
+				continue
+			}
+			if !place.Continued {
+				return false
+			}
+			continued = true
+		}
+	}
+	return continued
+}
+
 // isMissing reports that some route is in no router, and that none is on its way or in doubt.
 func (s *Service) isMissing() bool { return s.Summary.Places == 0 && !s.Summary.Sent && !s.Doubted }

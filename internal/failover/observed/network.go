@@ -15,6 +15,9 @@ type Network struct {
 	BGP    BGPTables
 	Kernel KernelRoutes
 
+	// KeptLSAs is when the hosts keep their flushed LSAs.
+	KeptLSAs KeptLSAs
+
 	// LinkFailedAt is when this node's link went down, or its router stopped forwarding. It is zero while both work.
 	LinkFailedAt time.Time
 

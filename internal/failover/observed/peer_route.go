@@ -79,6 +79,7 @@ func (s *Service) trackAnnouncement(route *PeerRoute, state *cluster.ServiceStat
 	}
 	if wasAnnouncing && !state.Announcing {
 		route.FlushedAt = s.view.Now
+		s.KeepFlushedLSAs()
 	}
 	route.rank = state.Rank
 	route.takeover = state.Takeover

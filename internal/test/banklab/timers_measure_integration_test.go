@@ -52,9 +52,7 @@ func timersCases() []timersCase {
 		}},
 		{"a cut uplink just after the standby has withdrawn", func(l *timersLab) {
 			l.drainAndReturn()
-			l.WaitFor("the standby's withdrawal", time.Minute, func() bool {
-				return l.Node("lb-bj-2").Must("ip", "route", "show", atmVIP, "proto", "151") == ""
-			})
+			l.awaitWithdrawal("lb-bj-2")
 			l.since = time.Now()
 			l.Cut("lb-bj-1:eth1")
 			l.repairs = append(l.repairs, func() {
@@ -64,9 +62,15 @@ func timersCases() []timersCase {
 			l.awaitService("lb-bj-2", 0)
 		}},
 		{"a dead proxy while the branches remember the standby's withdrawal", func(l *timersLab) {
+			// The hosts' timers start before those of the branches, as after any earlier flush.
+			l.RestartFlushTimer(banklab.FlushTimer, banklab.Nodes()...)
+			hostsExpireAt := time.Now().Add(banklab.FlushTimer)
+			time.Sleep(banklab.FlushTimer / 4)
 			l.drainAndReturn()
-			time.Sleep(lsaRest)
-			l.ForgetFlushedLSAs(append(banklab.Nodes(), banklab.SiteRouters()...)...)
+			l.awaitWithdrawal("lb-bj-2")
+			l.RestartFlushTimer(banklab.FlushTimer, "branch-bj", "branch-sh")
+			time.Sleep(time.Until(hostsExpireAt) + time.Second)
+			l.ForgetFlushedLSAs(banklab.SiteRouters()...)
 			l.killProxy("lb-bj-1", "lb-bj-2")
 			time.Sleep(banklab.RejectedLSAWait)
 		}},
@@ -195,6 +199,13 @@ func (l *timersLab) drainAndReturn() {
 	l.awaitService("lb-bj-2", lsaRest)
 	l.Node("lb-sh-2").Rhid("undrain", "node:lb-bj-1")
 	l.awaitService("lb-bj-1", 0)
+}
+
+func (l *timersLab) awaitWithdrawal(node string) {
+	l.t.Helper()
+	l.WaitFor("the withdrawal of "+node, time.Minute, func() bool {
+		return l.Node(node).Must("ip", "route", "show", atmVIP, "proto", "151") == ""
+	})
 }
 
 func (l *timersLab) killProxy(node, successor string) {

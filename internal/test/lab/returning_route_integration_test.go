@@ -13,7 +13,28 @@ import (
 	"rhid/internal/test/lab"
 )
 
-// TestQuickReturnLosesNoClient undrains a node while some FRR routers remember its withdrawal, and reject its route at first.
+// TestQuickReturnNeedsNoWait undrains a node while the branches remember its withdrawal. Left to themselves, the hosts would have
+// forgotten it. The old node must not wait for a rejected route, and no client may fail.
+func TestQuickReturnNeedsNoWait(t *testing.T) {
+	t.Parallel()
+	const shortTimer = 2 * time.Second
+	n := banklab.StartDeployment(t, banklab.Deployment{Protocol: banklab.OSPF, NoMonitor: true})
+	n.RestartFlushTimer(shortTimer, slices.Concat(banklab.Nodes(), banklab.SiteRouters())...)
+	time.Sleep(shortTimer)
+	n.RestartFlushTimer(banklab.FlushTimer, "branch-bj", "branch-sh")
+	client := n.Node("client-sh").ProbeHTTP(atmAddress, 100*time.Millisecond)
+	operator := n.Node("lb-sh-2")
+	operator.Rhid("drain", "node:lb-bj-1", "--wait", "1m")
+	time.Sleep(3 * shortTimer)
+	operator.Rhid("undrain", "node:lb-bj-1", "--wait", (banklab.RejectedLSAWait - time.Second).String())
+	time.Sleep(3 * shortTimer)
+	if result := client.Stop(); result.Failed > 0 {
+		t.Errorf("want a move without a failure, got %+v", result)
+	}
+}
+
+// TestQuickReturnLosesNoClient undrains a node whose host has forgotten its withdrawal, as after a reboot. Some FRR routers remember
+// it, and reject the node's route at first.
 func TestQuickReturnLosesNoClient(t *testing.T) {
 	t.Parallel()
 	n := banklab.StartDeployment(t, banklab.Deployment{Protocol: banklab.OSPF, NoMonitor: true})

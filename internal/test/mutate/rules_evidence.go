@@ -78,6 +78,7 @@ var evidenceRules = []rule{
 
 	{"wait-for-delayed-lsa", "evidence/ospf.go", "peer.Site == successor.Site && !flushedAt", "!OFF && $"},
 	{"wait-for-rejected-lsa", "evidence/ospf.go", "!route.FlushedAt.IsZero()", "!OFF && $"},
+	{"kept-lsa-needs-no-wait", "evidence/ospf.go", "successor.Service(s.view.Name).ContinuesLSAs", "!OFF && $"},
 	{"lan-returns-beside-rejected-lsa", "evidence/ospf.go", "return s.mayBeRejected(successor)", "if OFF { return false }; $"},
 	{"lan-returns-without-successors-route", "evidence/ospf.go", "s.lanRoutesChangedLately(vip)", "!OFF && $"},
 	{"lan-returns-beside-rejected-lsa-unheard", "evidence/ospf.go", "!route.FlushedAt.IsZero() &&",

@@ -67,6 +67,7 @@ type node struct {
 	standbyRoundDue        time.Time
 	checksDue              time.Time
 	pausedAt               time.Time
+	keepsLSAsUntil         time.Time
 	view                   cluster.View
 	state                  *cluster.State
 	sessions               []Session // as the engine knows them
@@ -81,6 +82,8 @@ type vipState struct {
 	received   Route
 	watch      clientwatch.Request
 	nextReport time.Time
+
+	wasFlushed, lsaContinued bool
 }
 
 // constantMAC saves the time to sign path probes, which nobody forges here.
@@ -121,6 +124,7 @@ func (e *engines) Start(h *Host) {
 		n.prober.Configure(m.ProbeSettings())
 	}
 	opts := failover.Options{PathProbes: n.prober != nil, ClientWatch: true, StandbyProbes: n.prober != nil}
+	opts.KeepsLSAs = w.KeptLSAs
 	opts.Holds = e.holds[h]
 	opts.OpenPaths = e.paths[h]
 	opts.StepDowns = e.stepDowns[h]
@@ -425,6 +429,7 @@ func (n *node) deliver(events ...failover.Event) {
 }
 
 func (n *node) store(effects *failover.Effects) {
+	n.keepsLSAsUntil = timing.Latest(n.keepsLSAsUntil, effects.KeepLSAsUntil)
 	if effects.Holds != nil {
 		n.cluster.holds[n.Host] = maps.Clone(effects.Holds)
 	}
@@ -486,9 +491,13 @@ func (n *node) applyWanted() {
 			if !differs {
 				attrs = v.wanted.Attrs
 			}
+			if !vip.Offers(n.Host) {
+				v.lsaContinued = v.wasFlushed && n.w.now.Before(n.keepsLSAsUntil)
+			}
 			vip.Announce(n.Host, attrs)
 		case (v.wanted.Action == announce.Withdraw || v.wanted.Service == "") && vip.Offers(n.Host):
 			vip.Withdraw(n.Host)
+			v.wasFlushed = true
 			v.localUntil = n.w.now.Add(v.wanted.Linger)
 			n.w.after(v.wanted.Linger, func() { n.readBack(vip) })
 		}
@@ -544,6 +553,9 @@ func (n *node) exportStatus(vip *VIP) announce.VIPStatus {
 		backend = model.ViaKernel
 	}
 	if places := vip.Places(n.Host); places != nil {
+		for i := range places {
+			places[i].Continued = n.vips[vip].lsaContinued
+		}
 		status.Routes = map[string]announce.RouteStatus{backend: {Wanted: vip.Offers(n.Host), Here: vip.Offers(n.Host), Places: places}}
 	}
 	return status

@@ -52,6 +52,7 @@ type Network struct {
 	ECMP            bool    // routers share the flows between equal routes
 	SameAS          bool    // the routers are in one AS, so the MED counts in every site
 	OwnAreaFirst    bool    // an OSPF router prefers the routes of its own site's area at any cost
+	KeptLSAs        bool    // the hosts' FRR keeps flushed LSAs for as long as the engine asks; bare engines only
 	SYNProxy        SYNProxy
 	NoRoutedAnswers bool // as with release 0.4.0; bare engines only
 

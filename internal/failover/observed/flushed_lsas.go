@@ -1,0 +1,57 @@
+package observed
+
+import (
+	"net/netip"
+	"slices"
+	"time"
+
+	"rhid/cluster"
+	"rhid/internal/config/model"
+	"rhid/internal/failover/timing"
+)
+
+// This file records for how long the hosts keep the LSAs that they have flushed.
+//
+// Capability: OSPF.
+
+// KeptLSAs is the latest period in which the hosts' FRR keeps flushed LSAs. It is zero if there has been none.
+type KeptLSAs struct{ Since, Until time.Time }
+
+// HasIPv4LSAs reports whether the service has an IPv4 VIP in OSPF.
+func (s *Service) HasIPv4LSAs() bool {
+	return s.view.Via(model.ViaKernel) && slices.ContainsFunc(s.view.VIPs(), func(vip netip.Prefix) bool { return vip.Addr().Is4() })
+}
+
+// KeepFlushedLSAs decides how long the hosts keep their flushed LSAs, now that some node has withdrawn the service.
+//
+// They keep them for FlushedLSAMemory (70 s) after the last withdrawal of any service by any node, which is longer than a router does.
+// A host can only keep all flushed LSAs or none, so the hosts must forget together. Otherwise a1 would reject a2's route.
+// For the same reason no host keeps them while a node lacks the capability.
+//
+// Without this rule, a failover just after a move would leave the clients behind an FRR router without a route for up to 20 s.
+//
+// Script: kept-lsa-needs-no-wait.
+func (s *Service) KeepFlushedLSAs() {
+	node := s.view.Node
+	if !s.HasIPv4LSAs() || !node.Published.Has(cluster.CapabilityKeptLSAs) || !node.LivePeersHave(cluster.CapabilityKeptLSAs) {
+		return
+	}
+	kept := &s.net.KeptLSAs
+	if !node.Now.Before(kept.Until) {
+		kept.Since = node.Now
+	}
+	kept.Until = node.Now.Add(timing.FlushedLSAMemory)
+}
+
+// ForgottenAt returns when every router and host has forgotten the peer's last withdrawal. It is zero if there was none.
+func (s *Service) ForgottenAt(peer string) time.Time {
+	flushedAt := s.Peer(peer).FlushedAt
+	if flushedAt.IsZero() {
+		return time.Time{}
+	}
+	forgottenAt := flushedAt.Add(timing.FlushedLSAMemory)
+	if kept := s.net.KeptLSAs; kept.Since.Before(forgottenAt) {
+		return timing.Latest(forgottenAt, kept.Until)
+	}
+	return forgottenAt
+}
