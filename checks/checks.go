@@ -52,6 +52,8 @@ type Result struct {
 	// and, unlike Blind, is not a fault of this host.
 	Inconclusive bool `json:"-"`
 
+	// PID, if set, is a process that the target needs. The Runner probes again as soon as it exits; see Event.Exited.
+	PID int `json:"-"`
 	// Counts is the traffic that a passive probe observed. The rules evaluate it instead of OK, which then
 	// only means that the observation succeeded.
 	Counts *Counts `json:"counts,omitempty"`
@@ -135,6 +137,7 @@ type Event struct {
 	Degraded    bool      // Up, but needs attention
 	Full        bool      // Degraded, because the latest probe has found the target full
 	MayHang     bool      // Full, or else hung: the probe cannot tell
+	Exited      bool      // Still Up, but its process has exited, and no probe has found another since.
 	Maintenance bool      // its maintenance file exists
 	Blind       bool      // this host cannot probe, so the state is unchanged
 	At          time.Time // end of the deciding probe, or when the counts were evaluated

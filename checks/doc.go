@@ -17,6 +17,9 @@
 // still gets the latest one (Runner.Events). A new check is Unknown until its first change. A reload never
 // changes a state by itself, even if the check's settings changed.
 //
+// A probe may name a process (Result.PID). When that exits, the check is probed at once. If the probe fails, the
+// Event says Exited, while the state still follows Fall.
+//
 // A stall of the process is not a failure of the target: when the scheduler wakes far too late, it
 // discards the failures of probes in flight and repeats them at once. It does so at most three times in a
 // row for one check, so that an overloaded host still detects failures.

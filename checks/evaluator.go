@@ -15,12 +15,14 @@ type evaluator struct {
 	foundIdle   bool   // that result could not rule out a hang
 	blindReason string // why this host cannot probe
 	detail      string // from the last result, or the last counts that had one
+
+	programIsGone bool // The watched process has exited, and the probes have failed since. The Runner sets it.
 }
 
 // reportedState is the visible state of a check. Each change of it is an Event.
 type reportedState struct {
-	state                                       State
-	degraded, full, mayHang, maintenance, blind bool
+	state                                               State
+	degraded, full, mayHang, exited, maintenance, blind bool
 }
 
 // criteria are the settings by which a check is evaluated.
@@ -84,6 +86,7 @@ func (e *evaluator) observe(res Result) {
 	}
 	e.detail = res.Detail
 	if res.Inconclusive {
+		e.decide()
 		return
 	}
 	at := res.End()
@@ -152,6 +155,7 @@ func (e *evaluator) decide() {
 	e.degraded = e.state == Up && (e.warned || (e.slow != nil && e.slow.slow))
 	e.full = e.state == Up && e.foundFull
 	e.mayHang = e.full && e.foundIdle
+	e.exited = e.state == Up && e.programIsGone
 }
 
 // needsFastInterval reports whether fast_interval applies: the state is Unknown, or results contradict it. It never

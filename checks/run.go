@@ -180,8 +180,8 @@ func (r *Runner) conclude(inFlight *run, res Result, now time.Time) {
 		r.trace(e, &res, true)
 	default:
 		e.discarded = 0
-		r.record(e, res)
-		e.next = e.slot(now)
+		r.recordWithExit(e, res, now)
+		e.next = r.nextProbe(e, now)
 	}
 	r.reschedule(e)
 }
@@ -206,6 +206,9 @@ func (r *Runner) count(e *entry, res Result) {
 	}
 	if previous := e.stats.Last; previous.OK != res.OK && !previous.Start.IsZero() && !e.spec.Passive {
 		e.onset = previous.Start.Add(res.Start.Sub(previous.Start) / 2)
+		if e.judge.programIsGone {
+			e.onset = e.exit.exitedAt
+		}
 	}
 	e.recent = append(e.recent, res)
 	if res.OK && !e.spec.Passive {
@@ -247,7 +250,7 @@ func (r *Runner) report(e *entry, at time.Time) {
 	}
 	e.event = &Event{
 		ID: e.spec.ID, State: is.state, Degraded: is.degraded, Full: is.full, MayHang: is.mayHang, Maintenance: is.maintenance, Blind: is.blind,
-		At: at, Why: e.judge.why(), Result: last, LastGood: e.lastGood, Onset: e.onset,
+		Exited: is.exited, At: at, Why: e.judge.why(), Result: last, LastGood: e.lastGood, Onset: e.onset,
 	}
 	async.Signal(r.wakeUp)
 	r.queueLog(slog.LevelInfo, "check changed its state",
@@ -262,6 +265,7 @@ func (r *Runner) stop() {
 	r.mu.Lock()
 	for _, e := range r.entries {
 		holderOf(e.spec.Prober).Release()
+		e.exit.release()
 	}
 	r.mu.Unlock()
 	done := make(chan struct{})

@@ -83,6 +83,7 @@ type entry struct {
 	postponed bool          // its slot was postponed because of a stall
 	discarded int           // consecutive results discarded because of stalls
 	event     *Event        // undelivered event, or nil
+	exit      exitWatch
 
 	lastGood time.Time // start of the last successful probe
 	onset    time.Time // see Event.Onset
@@ -235,6 +236,7 @@ func (r *Runner) begin(e *entry, now time.Time) {
 func (r *Runner) drop(e *entry) {
 	e.abandon()
 	holderOf(e.spec.Prober).Release()
+	e.exit.release()
 	e.event = nil
 	delete(r.entries, e.spec.ID)
 	if e.run != nil {

@@ -729,6 +729,8 @@ checks:
     frontend: branches
     # degraded while a connection or rate limit of HAProxy locks out new clients
     watch_maxconn: false
+    # hand the service over as soon as HAProxy exits, without waiting for fall
+    watch_exit: true
     # active servers that must be up; HAProxy decides by default
     min_servers: 1
     # percentage of the active servers' weight that must be up, 1 to 100
@@ -938,6 +940,8 @@ checks:
     pid_file: /run/haproxy.pid
     # minimum number of processes with that name (default 1)
     min: 1
+    # hand the service over as soon as the process exits, without waiting for fall
+    watch_exit: false
   proxy-unit:
     type: unit
     # the unit of systemd, for example haproxy.service (required)

@@ -29,6 +29,8 @@ type processOptions struct {
 	Name    string `yaml:"name" doc:"name of the program, without its directory"`
 	PIDFile string `yaml:"pid_file" doc:"PID file; if name is also set, the process must match it"`
 	Min     int    `yaml:"min" default:"1" min:"0" doc:"minimum number of processes with that name"`
+
+	WatchExit bool `yaml:"watch_exit" since:"0.9" doc:"hand the service over as soon as the process exits, without waiting for fall"`
 }
 
 func (o *processOptions) Problems() checks.Problems {
@@ -47,6 +49,9 @@ func (o *processOptions) Problems() checks.Problems {
 	}
 	return ps
 }
+
+// WatchesExit reports whether the check notices the exit of its process at once.
+func (o *processOptions) WatchesExit() bool { return o.WatchExit }
 
 type processProbe struct {
 	processOptions
@@ -111,7 +116,16 @@ func (p *processProbe) look(ctx context.Context) checks.Result {
 }
 
 func (p *processProbe) runningResult() checks.Result {
-	return checks.Result{OK: true, Detail: fmt.Sprintf("%s runs, number of processes: %d", p.Name, len(p.pids))}
+	return checks.Result{OK: true, Detail: fmt.Sprintf("%s runs, number of processes: %d", p.Name, len(p.pids)), PID: p.watched(p.pids[0])}
+}
+
+// watched returns the PID for the result, which has one only with watch_exit. By name, any of the processes will do,
+// because its exit only leads to another probe.
+func (p *processProbe) watched(pid string) int {
+	if number, err := strconv.Atoi(pid); err == nil && p.WatchExit {
+		return number
+	}
+	return 0
 }
 
 func (p *processProbe) byFile() checks.Result {
@@ -132,7 +146,7 @@ func (p *processProbe) byFile() checks.Result {
 	case p.Name != "" && !p.named(pid):
 		return checks.Failf(checks.CauseAnswer, "process %s of %s is not %s", pid, p.PIDFile, p.Name).Result("")
 	}
-	return checks.Result{OK: true, Detail: fmt.Sprintf("process %s runs", pid)}
+	return checks.Result{OK: true, Detail: fmt.Sprintf("process %s runs", pid), PID: p.watched(pid)}
 }
 
 // named reports whether a process has the configured name. The kernel truncates comm, so a long name is

@@ -48,3 +48,16 @@ func TestProcessListIsScannedOnlyAfterAnExit(t *testing.T) {
 	stopSecond()
 	wantCount("none left", 0)
 }
+
+func TestProcessIsNamedOnlyWithWatchExit(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "proxy.pid")
+	if err := os.WriteFile(file, fmt.Appendln(nil, os.Getpid()), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for watchExit, want := range map[bool]int{true: os.Getpid(), false: 0} {
+		p := &processProbe{processOptions: processOptions{PIDFile: file, WatchExit: watchExit}}
+		if res := p.Probe(t.Context()); !res.OK || res.PID != want {
+			t.Errorf("watch_exit %t: %+v, want the PID %d", watchExit, res, want)
+		}
+	}
+}

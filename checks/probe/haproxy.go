@@ -65,6 +65,9 @@ type haproxyReader struct {
 	frontendRequired      bool
 	backendID, frontendID string    // HAProxy's numeric IDs, set if the name would select another section
 	lastRead              time.Time // initially the reader's creation time
+
+	needsSocketOwner bool
+	socketOwner      int // the process that had opened the socket at the last command
 }
 
 func (a *haproxyAccess) reader(t checks.Target) (*haproxyReader, error) {

@@ -16,6 +16,7 @@ type haproxyOptions struct {
 	Frontend string `yaml:"frontend" doc:"frontend that must not be disabled, or none; by default the one named like the backend"`
 
 	WatchMaxconn bool `yaml:"watch_maxconn" since:"0.5" doc:"degraded while a connection or rate limit of HAProxy locks out new clients"`
+	WatchExit    bool `yaml:"watch_exit" since:"0.9" doc:"hand the service over as soon as HAProxy exits, without waiting for fall"`
 
 	MinServers  int           `yaml:"min_servers" min:"0" max:"4096" doc:"active servers that must be up; HAProxy decides by default"`
 	MinWeight   int           `yaml:"min_weight" min:"0" max:"100" doc:"percentage of the active servers' weight that must be up, 1 to 100"`
@@ -38,6 +39,9 @@ func (o *haproxyOptions) Problems() checks.Problems {
 	if o.WatchMaxconn && (o.Frontend == "none" || (o.Frontend == "" && o.Server != "")) {
 		ps.Add("watch_maxconn", "needs a frontend; name it with frontend")
 	}
+	if o.WatchExit && o.Socket == "" {
+		ps.Add("watch_exit", "needs socket, because the statistics page does not lead to HAProxy's process")
+	}
 	return ps
 }
 
@@ -53,6 +57,9 @@ func (o *haproxyOptions) UnderLoad() (limit string, degrades bool) {
 	return limit, o.WatchMaxconn
 }
 
+// WatchesExit reports whether the check notices HAProxy's exit at once.
+func (o *haproxyOptions) WatchesExit() bool { return o.WatchExit }
+
 // haproxyProbe keeps recent readings, to compute rates from the counters.
 type haproxyProbe struct {
 	*haproxyReader
@@ -60,6 +67,7 @@ type haproxyProbe struct {
 	past    []haproxyReading // the oldest first
 	failing bool             // the last probe failed
 	queue   haproxyQueue
+	watched haproxyPID
 }
 
 type haproxyReading struct {
@@ -93,6 +101,7 @@ func (o *haproxyOptions) newProbe(t checks.Target) (*haproxyProbe, error) {
 	case o.Server == "":
 		r.frontend = o.Backend
 	}
+	r.needsSocketOwner = o.WatchExit
 	return &haproxyProbe{haproxyReader: r, haproxyOptions: o}, nil
 }
 
@@ -110,6 +119,15 @@ func (p *haproxyProbe) evaluate(ctx context.Context) checks.Result {
 	if f != nil {
 		return p.excuseWithoutFiles(f)
 	}
+	res := p.judge(ctx, b, row)
+	if p.WatchExit {
+		res.PID = p.watchedPID(ctx)
+	}
+	return res
+}
+
+// judge compares HAProxy's statistics with the check's limits.
+func (p *haproxyProbe) judge(ctx context.Context, b *haproxyBackend, row *haproxyRow) checks.Result {
 	good, wrong := p.limits(b, row)
 	rates, tooHigh := p.rates(row.counters, time.Now())
 	wrong = append(wrong, tooHigh...)

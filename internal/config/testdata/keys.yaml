@@ -1171,6 +1171,9 @@
       The check fails while this frontend is disabled. The default is the frontend with the backend's name, and `none` turns the test
       off.
     watch_maxconn: The check is degraded while a connection or rate limit of HAProxy locks out new clients, so that you learn of a full proxy.
+    watch_exit: >-
+      Another node takes over as soon as HAProxy exits, without waiting for `fall`. A restart is then a move, and a reload is not.
+      The key needs `socket`.
     min_servers: >-
       At least this many servers must be up, not counting backups. By default HAProxy's own verdict decides, which is "up" even for a
       backend without servers.
@@ -1291,6 +1294,7 @@
     name: A program of this name must be running. Write it without its directory.
     pid_file: The process whose ID is in this file must be running. If `name` is set too, the process must have that name.
     min: At least this many processes with the name must be running.
+    watch_exit: Another node takes over as soon as the process exits, without waiting for `fall`. Use it for a proxy such as nginx.
 
 - check: unit
   keys:

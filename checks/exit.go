@@ -1,0 +1,101 @@
+package checks
+
+import (
+	"errors"
+	"log/slog"
+	"time"
+
+	"rhid/checks/internal/procexit"
+)
+
+// This file watches the process that a probe has named in Result.PID. Its exit is only a reason to probe at once, because a
+// reload ends processes too. If that probe fails, the check reports Exited, and does not wait for fall.
+
+const (
+	// quickInterval is the time between the probes that follow an exit. They show that the program is gone, and then that it is back.
+	quickInterval = 20 * time.Millisecond
+	// quickIntervalPerCheck spaces those probes further if there are many checks, which may all watch one proxy.
+	quickIntervalPerCheck = time.Millisecond
+	// quickProbingTime is how long they go on at most.
+	quickProbingTime = 5 * time.Second
+)
+
+// exitWatch is a check's watch of a process.
+type exitWatch struct {
+	pid      int       // 0 if no process is known to run
+	stop     func()    // nil if that process cannot be watched
+	exitedAt time.Time // when the last process exited; zero once another is watched
+}
+
+func (w *exitWatch) release() {
+	if w.stop != nil {
+		w.stop()
+	}
+	w.pid = 0
+	w.stop = nil
+}
+
+// probesQuickly reports whether a check is still up although its process has just exited.
+func (e *entry) probesQuickly(now time.Time) bool {
+	return !e.exit.exitedAt.IsZero() && now.Sub(e.exit.exitedAt) < quickProbingTime && e.judge.state == Up
+}
+
+// nextProbe returns the start of the first probe after now, which is the next slot unless a process has just exited.
+func (r *Runner) nextProbe(e *entry, now time.Time) time.Time {
+	if !e.probesQuickly(now) {
+		return e.slot(now)
+	}
+	return sooner(e.slot(now), now.Add(max(quickInterval, time.Duration(len(r.entries))*quickIntervalPerCheck)))
+}
+
+// recordWithExit records a probe's result, and what it says about the watched process. A probe between two slots does not
+// count towards fall, so a check goes down no sooner than without the watch.
+func (r *Runner) recordWithExit(e *entry, res Result, now time.Time) {
+	isQuick := e.probesQuickly(now)
+	wasGone := e.judge.programIsGone
+	switch {
+	case res.OK || res.PID != 0:
+		e.judge.programIsGone = false
+	case isQuick && !res.Blind && res.Cause != CauseTimeout:
+		e.judge.programIsGone = true
+	}
+	isBetweenSlots := isQuick && res.Start.Before(slotAfter(e.stats.Last.Start, e.phase, e.step()))
+	if !isBetweenSlots || e.judge.programIsGone != wasGone {
+		res.Inconclusive = res.Inconclusive || (isBetweenSlots && !res.OK)
+		r.record(e, res)
+	}
+	if res.OK || res.PID != 0 {
+		r.watchProcess(e, res.PID)
+	}
+}
+
+// watchProcess moves a check's watch to a process, or ends it if pid is 0.
+func (r *Runner) watchProcess(e *entry, pid int) {
+	if pid == e.exit.pid {
+		return
+	}
+	e.exit.release()
+	if pid == 0 {
+		return
+	}
+	stop, err := procexit.Watch(pid, func() { r.processExited(e, pid) })
+	if errors.Is(err, procexit.ErrExited) { // Its workers may answer for a moment longer.
+		return
+	}
+	if err != nil {
+		r.queueLog(slog.LevelWarn, "watch_exit has no effect", slog.String("check", e.spec.Name), slog.String("error", err.Error()))
+	}
+	e.exit = exitWatch{pid: pid, stop: stop}
+}
+
+// processExited has a check probed at once, unless it has been removed or watches another process by now.
+func (r *Runner) processExited(e *entry, pid int) {
+	r.locked(func(now time.Time) {
+		if e.exit.pid != pid || r.ctx.Err() != nil {
+			return
+		}
+		e.exit = exitWatch{exitedAt: now}
+		e.next = now
+		r.reschedule(e)
+	})
+}

@@ -1,0 +1,136 @@
+package checks
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"os/exec"
+	"runtime"
+	"sync"
+	"testing"
+	"time"
+)
+
+// watchedProgram is a prober whose result names a real process.
+type watchedProgram struct {
+	mu     sync.Mutex
+	result Result
+	probed chan struct{}
+}
+
+func (p *watchedProgram) Probe(context.Context) Result {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	select {
+	case p.probed <- struct{}{}:
+	default:
+	}
+	return p.result
+}
+
+func (p *watchedProgram) answer(res Result) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.result = res
+}
+
+// awaitProbes returns once the results of some further probes have been processed.
+func (p *watchedProgram) awaitProbes(count int) {
+	for range count + 1 {
+		<-p.probed
+	}
+}
+
+func startSleeper(t *testing.T) (running Result, kill func()) {
+	t.Helper()
+	cmd := exec.Command("sleep", "600")
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		_ = cmd.Process.Kill()
+		_ = cmd.Wait()
+	})
+	return Result{OK: true, PID: cmd.Process.Pid}, func() { _ = cmd.Process.Kill() }
+}
+
+// watchProgram returns a runner whose check is up. Its slots then come so rarely that only an exit causes a probe.
+func watchProgram(t *testing.T, running Result) (*Runner, *watchedProgram) {
+	t.Helper()
+	program := &watchedProgram{result: running, probed: make(chan struct{})}
+	r := NewRunner(slog.New(slog.DiscardHandler), RunnerOptions{})
+	spec := Spec{ID: "proxy", Prober: program, Timing: Timing{Interval: 10 * time.Millisecond, Timeout: time.Minute, Rise: 1, Fall: 1}}
+	update := func() {
+		if err := r.Update([]Spec{spec}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	update()
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		if err := r.Run(t.Context()); err != nil && !errors.Is(err, context.Canceled) {
+			t.Error(err)
+		}
+	}()
+	t.Cleanup(func() { <-done })
+	wantEvent(t, r, Up, false)
+	spec.Timing.Interval = 1000 * time.Hour
+	update()
+	for isProbing := true; isProbing; runtime.Gosched() {
+		r.locked(func(time.Time) { isProbing = r.entries[spec.ID].run != nil })
+	}
+	return r, program
+}
+
+func wantEvent(t *testing.T, r *Runner, state State, exited bool) {
+	t.Helper()
+	select {
+	case e := <-r.Events():
+		if e.State != state || e.Exited != exited {
+			t.Fatalf("got %+v, want %s with Exited %t", e, state, exited)
+		}
+	case <-time.After(time.Minute):
+		t.Fatalf("no event, want %s with Exited %t", state, exited)
+	}
+}
+
+func TestExitIsReportedAtOnceAndDoesNotCountTowardsFall(t *testing.T) {
+	running, kill := startSleeper(t)
+	r, program := watchProgram(t, running)
+	for range 2 { // The new process is watched like the first.
+		program.answer(Result{Cause: CauseRefused})
+		kill()
+		wantEvent(t, r, Up, true)
+		program.awaitProbes(3)
+
+		running, kill = startSleeper(t)
+		program.answer(running)
+		wantEvent(t, r, Up, false)
+	}
+}
+
+func TestExitThatNoProbeConfirmsIsNotReported(t *testing.T) {
+	for name, res := range map[string]Result{
+		"a worker still answers":     {OK: true},
+		"the probe times out":        {Cause: CauseTimeout},
+		"this host cannot probe":     {Cause: CauseInternal, Blind: true},
+		"the proxy's servers failed": {Cause: CauseAnswer},
+	} {
+		t.Run(name, func(t *testing.T) {
+			running, kill := startSleeper(t)
+			r, program := watchProgram(t, running)
+			if res.OK || res.Cause == CauseAnswer {
+				res.PID = running.PID
+			}
+			program.answer(res)
+			kill()
+			program.awaitProbes(3)
+			select {
+			case e := <-r.Events():
+				t.Errorf("got %+v, want no event", e)
+			default:
+			}
+		})
+	}
+}
