@@ -25,7 +25,7 @@ import (
 func (s *service) mayBackUp() bool {
 	node := s.view.Node
 	member := node.Settled() && !s.contact.listens && !node.Stopping && !node.LacksQuorum()
-	able := evidence.MayExport(&s.state) || s.state.Code == services.CodeNoListener
+	able := evidence.MayExport(&s.state) || (s.state.Code == services.CodeNoListener && s.proxyExit.why == "")
 	return member && able && s.listenersAllowBackup() && !s.leavesFailoverToPeer() && !s.leavesStaleRouteToPeer()
 }
 

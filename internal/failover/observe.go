@@ -1,6 +1,8 @@
 package failover
 
 import (
+	"cmp"
+
 	"rhid/internal/api/control"
 	"rhid/internal/failover/drill"
 	"rhid/internal/failover/evidence"
@@ -94,8 +96,8 @@ func (s *service) applyCommands() override.Requests {
 	if s.awaitsEarlierFailback(asked.Failback) {
 		asked.Failback = false
 	}
-	// The request stays open until this node is healthy and no longer blocked.
-	if asked.Failback && !s.blocked && s.fitness.ApproveFailback() {
+	// The request stays open until this node is healthy, has its proxy, and is no longer blocked.
+	if asked.Failback && !s.blocked && s.proxyExit.why == "" && s.fitness.ApproveFailback() {
 		s.applied.FailbackDone(asked)
 		s.colocation.forgetFaults()
 		s.export.Retry(s.view.Node.Self())
@@ -109,27 +111,30 @@ func (s *service) applyCommands() override.Requests {
 // updateFitness sets s.state. fitness.applyLimits says how far each verdict lowers the fitness.
 func (s *service) updateFitness(network evidence.Summary, shared *surroundings) {
 	shift := s.plan.Shift
+	exit := s.exitedProxy()
 	in := fitness.Input{
-		Announcing:       s.act.Announcing(),
-		Shifting:         shift != nil,
-		Ramping:          shift != nil && shift.Ramp && shift.To == s.view.Node.Self(),
-		Term:             s.term.Number(),
-		TookOverFrom:     s.takeover.From,
-		Plan:             s.plan,
-		Demotion:         s.health.Demotion(),
-		Overload:         shared.overload,
-		Export:           s.export.Obstacles(s.act),
-		Network:          network,
-		SteppedDown:      s.attempts.StepDown.Reason,
-		Yields:           s.attempts.Yields,
-		GroupLeft:        s.groupHasLeft(shared.memberDown),
-		NoListener:       s.missingListener(),
-		Blocked:          s.blocked,
-		GivesWay:         s.givesWayToLastResort(),
-		Listens:          s.contact.listens,
-		SharedRouterLoss: s.contact.stall.routerIsLost || (s.contact.absence.ongoing && s.sharesRouterLoss()),
-		InDrill:          shared.drills.Affects(s.view.Name),
-		Victim:           shared.drills.IsVictim(s.view.Name),
+		Announcing:        s.act.Announcing(),
+		Shifting:          shift != nil,
+		Ramping:           shift != nil && shift.Ramp && shift.To == s.view.Node.Self(),
+		Term:              s.term.Number(),
+		TookOverFrom:      s.takeover.From,
+		Plan:              s.plan,
+		Demotion:          s.health.Demotion(),
+		Overload:          shared.overload,
+		Export:            s.export.Obstacles(s.act),
+		Network:           network,
+		SteppedDown:       s.attempts.StepDown.Reason,
+		Yields:            s.attempts.Yields,
+		GroupLeft:         s.groupHasLeft(shared.memberDown),
+		NoListener:        cmp.Or(exit, s.missingListener()),
+		ProxyExited:       exit.Code != "",
+		PeerReplacesProxy: s.leavesClientsToPeer(),
+		Blocked:           s.blocked,
+		GivesWay:          s.givesWayToLastResort(),
+		Listens:           s.contact.listens,
+		SharedRouterLoss:  s.contact.stall.routerIsLost || (s.contact.absence.ongoing && s.sharesRouterLoss()),
+		InDrill:           shared.drills.Affects(s.view.Name),
+		Victim:            shared.drills.IsVictim(s.view.Name),
 	}
 	if s.contact.stall.routerIsLost && in.Export.NoRouter.Code == "" {
 		in.Export.NoRouter = services.Reason{Code: services.CodeNoRouter, Evidence: s.contact.stall.why}

@@ -48,6 +48,7 @@ type Service struct {
 	impaired    bool      // see holdDownAfterImpairment
 	groupLeft   bool      // the value of Input.GroupLeft
 	noListener  bool      // the service had no listener
+	proxyExited bool      // the value of Input.ProxyExited
 	blocked     bool      // see trackBlock
 
 	// What the last Update concluded.
@@ -65,26 +66,28 @@ type Service struct {
 
 // Input is what the other stages know about the service.
 type Input struct {
-	Announcing       bool              // this node announces a route, at any rank
-	Shifting         bool              // a traffic shift or ramp is in progress
-	Ramping          bool              // this node is the target of a ramp
-	Term             uint64            // this node's term; see services.State
-	TookOverFrom     string            // the silent node whose route this node has displaced
-	Plan             services.Decision // the result of the last election
-	Demotion         services.Reason   // the failed link that makes other nodes preferable, if any
-	Overload         control.Condition
-	Export           export.Obstacles
-	Network          evidence.Summary
-	SteppedDown      string // why this node has stepped down; empty if it has not
-	Yields           bool   // this node has stepped down, and makes way for another node's route
-	NoListener       services.Reason
-	Blocked          bool // standby probes show that this node would not accept clients
-	GivesWay         bool // this node is withdrawing to stop, and would still be elected before a last resort
-	Listens          bool // this node has been out of contact, and another node may serve
-	SharedRouterLoss bool // the routers have failed the other nodes of this site too
-	GroupLeft        bool // the service's colocated group is in another site, and another member is down in this site
-	InDrill          bool // a drill affects the service
-	Victim           bool // that drill fails the service on this node
+	Announcing        bool              // this node announces a route, at any rank
+	Shifting          bool              // a traffic shift or ramp is in progress
+	Ramping           bool              // this node is the target of a ramp
+	Term              uint64            // this node's term; see services.State
+	TookOverFrom      string            // the silent node whose route this node has displaced
+	Plan              services.Decision // the result of the last election
+	Demotion          services.Reason   // the failed link that makes other nodes preferable, if any
+	Overload          control.Condition
+	Export            export.Obstacles
+	Network           evidence.Summary
+	SteppedDown       string // why this node has stepped down; empty if it has not
+	Yields            bool   // this node has stepped down, and makes way for another node's route
+	NoListener        services.Reason
+	ProxyExited       bool // that is the cause of NoListener
+	PeerReplacesProxy bool // another node has a route for the clients of that proxy
+	Blocked           bool // standby probes show that this node would not accept clients
+	GivesWay          bool // this node is withdrawing to stop, and would still be elected before a last resort
+	Listens           bool // this node has been out of contact, and another node may serve
+	SharedRouterLoss  bool // the routers have failed the other nodes of this site too
+	GroupLeft         bool // the service's colocated group is in another site, and another member is down in this site
+	InDrill           bool // a drill affects the service
+	Victim            bool // that drill fails the service on this node
 }
 
 // NewService returns the fitness of a service whose health is unknown.
@@ -115,6 +118,7 @@ func (s *Service) Update(in *Input) services.State {
 	}
 	s.trackCutOff(in)
 	s.trackDemotions(in)
+	s.trackProxyExits(in)
 	s.confirmEndedHoldDown(in)
 	s.holdDownAfterImpairment(in)
 	unblocked := s.trackBlock(in)

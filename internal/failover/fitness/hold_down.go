@@ -47,6 +47,22 @@ func (s *Service) trackDemotions(in *Input) {
 	s.noListener = noListener
 }
 
+// trackProxyExits counts a restart of the proxy towards flap damping, unless this node has kept the service. If the health check has
+// gone down meanwhile, the tracker has counted that failure. A node that is still handing over starts a hold-down, as a standby does.
+func (s *Service) trackProxyExits(in *Input) {
+	hasEnded := s.proxyExited && !in.ProxyExited
+	s.proxyExited = in.ProxyExited
+	if !hasEnded || in.Plan.Verdict == services.Announce {
+		return
+	}
+	if health, _ := s.tracker.State(s.view.Now); health.Fitness > services.Out {
+		s.tracker.Penalise(s.view.Now)
+	}
+	if in.Plan.Verdict == services.Hold {
+		s.StartHoldDown(ListenerReturned)
+	}
+}
+
 // confirmEndedHoldDown decides when the early end of a hold-down becomes final.
 //
 // A node that takes over during its hold-down ends the hold-down early. resumeHoldDown can undo that only while the route

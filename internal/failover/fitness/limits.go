@@ -28,6 +28,9 @@ func applyLimits(state *services.State, node *view.Node, in *Input) {
 	if in.NoListener.Code != "" {
 		limit(state, services.Stuck, services.CodeNoListener, in.NoListener.Evidence)
 	}
+	if in.PeerReplacesProxy {
+		limit(state, services.Out, services.CodeNoListener, in.NoListener.Evidence)
+	}
 	if node.Rejected() {
 		limit(state, services.Stuck, services.CodeRefused, node.Cluster.Rejection.Reason)
 	}

@@ -22,6 +22,8 @@ type Service struct {
 	GroupFaults      []status.GroupFault
 	UnderMaintenance bool // one of its checks has its maintenance file
 	Penalty          int  // the total weight of the failing checks that lower this node's preference
+	// Exit describes a check whose process has exited, if the service is still up, but would be down without such checks.
+	Exit string
 
 	view        *view.Service
 	checks      *Checks
@@ -82,6 +84,7 @@ func (s *Service) Update() Result {
 	}, node.Now)
 	s.UnderMaintenance = slices.ContainsFunc(conf.Members, func(id string) bool { return s.checks.byID[id].Maintenance })
 
+	s.Exit = s.describeExit()
 	health, code := healthOf(conf.Conf, &s.Outcome)
 	if known := s.updatePenalty(); !known && health != services.HealthDown {
 		health = services.HealthUnknown
@@ -102,6 +105,26 @@ func (s *Service) Update() Result {
 	s.Outcome.Blame = r.depends
 	r.GroupRecovered = hadFaults && s.GroupFaults == nil
 	return r
+}
+
+func (s *Service) describeExit() string {
+	conf := s.view.Model
+	i := slices.IndexFunc(conf.Members, func(id string) bool { return s.checks.byID[id].Exited })
+	if i < 0 || s.Outcome.State != checks.Up {
+		return ""
+	}
+	withoutExited := checks.NewComposition(conf.Term, conf.Pool).Judge(func(check string, server int) checks.Member {
+		member := s.checks.member(conf.Check(check, server))
+		if s.checks.byID[member.ID].Exited {
+			member.State = checks.Down
+		}
+		return member
+	}, s.view.Node.Now)
+	if withoutExited.State != checks.Down {
+		return ""
+	}
+	exited := s.checks.byID[conf.Members[i]]
+	return "the process of check " + exited.name + " has exited: " + exited.Detail
 }
 
 // updatePenalty adds up the weights of the failing checks that lower this node's preference, and reports whether all such

@@ -24,6 +24,8 @@ func Checked(e checks.Event) control.Event {
 	switch {
 	case e.Maintenance:
 		what = "maintenance"
+	case e.Exited:
+		what = "exited"
 	case e.Degraded:
 		what = "degraded"
 	}

@@ -107,6 +107,7 @@ type Check struct {
 	Degraded    bool
 	Full        bool
 	MayHang     bool
+	Exited      bool
 	Maintenance bool
 	Detail      string
 	Blind       time.Time // when this host became unable to probe; zero while it can
@@ -115,7 +116,9 @@ type Check struct {
 
 // CheckOf converts a health check event to a Check.
 func CheckOf(e checks.Event) Check {
-	c := Check{State: e.State, Degraded: e.Degraded, Full: e.Full, MayHang: e.MayHang, Maintenance: e.Maintenance, Detail: e.Why}
+	c := Check{
+		State: e.State, Degraded: e.Degraded, Full: e.Full, MayHang: e.MayHang, Exited: e.Exited, Maintenance: e.Maintenance, Detail: e.Why,
+	}
 	if e.Blind {
 		c.Blind = e.At
 	}

@@ -169,6 +169,9 @@ func (s *Script) act(verb string, a *action) {
 	case "hide-routes":
 		hosts := a.hosts()
 		a.during(func(on bool) { each(hosts, func(h *Host) { w.SetWrongSignal(h, "vip-routes", on) }) })
+	case "exit-proxy":
+		hosts := a.hosts()
+		a.during(func(on bool) { each(hosts, func(h *Host) { w.ExitProxy(h, on) }) })
 	case "flap":
 		s.actOnFlap(a)
 	default:

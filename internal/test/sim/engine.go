@@ -345,10 +345,11 @@ func (n *node) reportChecks() {
 	var events failover.ChecksChanged
 	for _, s := range n.model.Services {
 		state := checks.Up
-		if n.Failed[s.Name] || s.Name == n.wrongCheck || n.wrongSignals.has(WrongCheck) {
+		if n.Failed[s.Name] || s.Name == n.wrongCheck || n.wrongSignals.has(WrongCheck) || n.proxy == proxyIsDown {
 			state = checks.Down
 		}
-		events = append(events, checks.Event{ID: s.Members[0], State: state, At: n.w.now})
+		exited := state == checks.Up && n.proxy == proxyHasExited
+		events = append(events, checks.Event{ID: s.Members[0], State: state, Exited: exited, At: n.w.now})
 		events = append(events, n.groupCheckResults(s)...)
 	}
 	n.step(events)

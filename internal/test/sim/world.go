@@ -159,6 +159,8 @@ type Host struct {
 	timedOut          bool      // its sessions have ended, or not begun, because it is silent or paused
 	neverConnected    bool      // since its start
 	wrongSignals      WrongSignal
+	proxy             proxyState
+	proxyCheckDue     time.Time
 	sessionTimer      time.Time
 }
 

@@ -1,0 +1,57 @@
+package failover
+
+import (
+	"slices"
+	"time"
+
+	"rhid/cluster"
+	"rhid/internal/failover/timing"
+	"rhid/services"
+)
+
+// This file acts on a proxy that has exited, which a health check with watch_exit reports at once.
+//
+// Capability: fitness.
+
+// proxyExit is the latest exit of the service's proxy on this node.
+type proxyExit struct {
+	why        string    // the verdict: this node has no proxy; empty if it has one
+	returnedAt time.Time // when the health check stopped reporting that exit
+}
+
+// exitedProxy decides how long a node whose proxy has exited is only a last resort.
+//
+// The node has the fitness Stuck at once, so any other node takes over, and the route stays if there is none. That lasts until the proxy
+// answers again, or until the health check goes down as usual. A standby waits one Turn (0.5 s) longer than an announcer,
+// and HoldDownStagger (0.3 s) for each earlier standby. The result is the reason, or the zero value.
+//
+// Without this rule, clients would wait for three failed health checks. Without the standby's wait, a restart of all proxies
+// would move the clients just after they had reconnected.
+//
+// Scripts: proxy-exits, proxies-restart-together, proxy-crashes-in-a-loop.
+func (s *service) exitedProxy() services.Reason {
+	exit := &s.proxyExit
+	s.view.TrackSince(&exit.returnedAt, s.health.Exit == "" && exit.why != "")
+	wait := timing.Turn + time.Duration(max(0, len(s.earlierNodes())-1))*timing.HoldDownStagger
+	if s.act.Announcing() || !s.view.Within(exit.returnedAt, wait) {
+		exit.why = s.health.Exit
+	}
+	if exit.why == "" {
+		return services.Reason{}
+	}
+	return services.Reason{Code: services.CodeNoListener, Evidence: exit.why}
+}
+
+// leavesClientsToPeer decides when a node whose proxy has exited withdraws its route.
+//
+// It does as soon as a fit peer has exported one. It needs no handover, because it has no connection left to lose.
+//
+// Without this rule, routers that prefer this node's route at any rank would keep sending it clients.
+//
+// Script: proxy-exits-at-last-node-of-site.
+func (s *service) leavesClientsToPeer() bool {
+	return s.health.Exit != "" && slices.ContainsFunc(s.view.Announcers(), func(peer *cluster.NodeView) bool {
+		state := peer.Service(s.view.Name)
+		return peer.Liveness == cluster.Alive && state.IsExported() && state.Fitness > services.Stuck
+	})
+}
