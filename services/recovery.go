@@ -4,6 +4,8 @@ package services
 type Recovery struct {
 	FailedCheck Outage `json:"failed_check"` // the service fails, and its host goes on running
 	SilentHost  Outage `json:"silent_host"`  // the host stops, and its routers keep their carrier
+	// ProxyExit is the outage when the proxy's process exits. It is left out unless a health check has watch_exit.
+	ProxyExit Outage `json:"proxy_exit,omitzero"`
 	// AfterMoveMS is how much longer either outage can last just after another move, in milliseconds. It is 0 without OSPF.
 	AfterMoveMS int64 `json:"after_move_ms,omitempty"`
 }

@@ -290,7 +290,12 @@ func printRecovery(w page, effects []services.Effect) {
 	}
 	for _, shared := range estimates {
 		w.say("expected outage of %s at a client:", prose.List(shared.names, maxListedRows))
-		printOutage(w, "failed health check", shared.FailedCheck)
+		if shared.ProxyExit == (services.Outage{}) {
+			printOutage(w, "failed health check", shared.FailedCheck)
+		} else {
+			printOutage(w, "proxy exits", shared.ProxyExit)
+			printOutage(w, "hung proxy or failed health check", shared.FailedCheck)
+		}
 		printOutage(w, "silent host", shared.SilentHost)
 		if shared.AfterMoveMS > 0 {
 			w.say("  just after another move: up to %.1f s more, because OSPF routers drop an update that follows sooner (kernel.spacing)",

@@ -59,10 +59,18 @@ func (c *Config) CanDisplace(s *Service, from, to string) bool {
 // Recovery estimates how long clients wait when a service moves from one node to another.
 func (c *Config) Recovery(s *Service, from, to string) services.Recovery {
 	r := services.Recovery{FailedCheck: c.failedCheckRecovery(s), SilentHost: c.silentHostRecovery(s, from, to)}
+	if slices.ContainsFunc(c.Leaves(s), watchesExit) {
+		r.ProxyExit = newOutage(0, "watch_exit", "")
+	}
 	if s.HasVia(ViaKernel) && !s.DNSOnly() { // A node that has just changed its route may not change it again yet.
 		r.AfterMoveMS = c.Kernel.Spacing.Milliseconds()
 	}
 	return r
+}
+
+func watchesExit(leaf Leaf) bool {
+	options, canWatch := leaf.Check.Options.(interface{ WatchesExit() bool })
+	return canWatch && options.WatchesExit()
 }
 
 // AddRecovery estimates the outage of each service that moves in an outlook. The set unverified has the services

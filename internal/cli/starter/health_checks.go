@@ -33,7 +33,8 @@ func (s Service) CheckKind() CheckKind {
 func (s Service) Check() string {
 	switch s.CheckKind() {
 	case CheckHAProxy:
-		return fmt.Sprintf("{type: haproxy, socket: %s, backend: %s, min_servers: 1, watch_maxconn: true}", haproxySocket, word(s.Name))
+		const options = "min_servers: 1,\n      watch_maxconn: true, watch_exit: true"
+		return fmt.Sprintf("{type: haproxy, socket: %s, backend: %s, %s}", haproxySocket, word(s.Name), options)
 	case CheckDNS:
 		// A dns check needs a name that the server knows. Every name server answers or refuses this query, with the
 		// same ID, and asks no other server: version.bind, type TXT, class CHAOS.
@@ -53,7 +54,10 @@ func (s Service) FailsUnderLoad() bool { return s.CheckKind() == CheckDNS }
 func (k CheckKind) Note() []string {
 	switch k {
 	case CheckHAProxy:
-		return []string{"The check asks HAProxy on its socket, so it reaches no server."}
+		return []string{
+			"The check asks HAProxy on its socket, so it reaches no server.",
+			"With watch_exit, a restart of HAProxy moves the service; a reload does not.",
+		}
 	case CheckDNS:
 		return []string{
 			"DNS uses UDP, and also TCP unless you write 53/udp. The check asks for",
