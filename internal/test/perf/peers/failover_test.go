@@ -37,8 +37,10 @@ type failoverResult struct {
 type failoverBench struct {
 	*deployment
 
+	t               *testing.T
 	health, service *lab.Server // on the primary
 	random          *rand.Rand
+	connectEvery    time.Duration // in measureOutage
 }
 
 // measureFailovers runs one fault at a time. Each deployment recovers during the turns of the others.
@@ -109,11 +111,18 @@ func measureFirewallReloads(t *testing.T, contenders []settings, runs int) (resu
 func startFailoverBench(t *testing.T, s settings) *failoverBench {
 	t.Helper()
 	s.Checks = 1
-	b := &failoverBench{deployment: newDeployment(t, s), random: rand.New(rand.NewPCG(1, 2))}
-	b.health = b.primary.Serve(healthAddress)
-	b.service = b.primary.Serve(":9100")
-	b.Node("standby").Serve(":9100")
-	b.Node("standby").Serve(healthAddress)
+	b := &failoverBench{deployment: newDeployment(t, s), t: t, connectEvery: probeInterval, random: rand.New(rand.NewPCG(1, 2))}
+	if s.HAProxy {
+		for _, node := range []*lab.Node{b.primary, b.Node("standby")} {
+			node.Serve(serverAddress)
+			startProxy(t, node)
+		}
+	} else {
+		b.health = b.primary.Serve(healthAddress)
+		b.service = b.primary.Serve(":9100")
+		b.Node("standby").Serve(":9100")
+		b.Node("standby").Serve(healthAddress)
+	}
 	b.start(t)
 	return b
 }
@@ -217,7 +226,7 @@ func (b *failoverBench) measureOutage(t *testing.T, fault func() (repair func())
 	t.Helper()
 	b.awaitPrimary()
 	time.Sleep(time.Duration(b.random.Int64N(int64(checkInterval)))) // out of step with the programs' timers
-	client := b.Node("client").Probe(serviceAddress, probeInterval)
+	client := b.Node("client").Probe(serviceAddress, b.connectEvery)
 	defer func() { go client.Stop() }() // Stop waits for the unanswered connections
 	b.awaitAnswer(client, "primary")
 	b.requirePrimary(t)

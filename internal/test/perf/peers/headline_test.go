@@ -20,20 +20,22 @@ const headlineRuns = 30
 
 // keepalived runs with the interval of init's BFD, which tolerates the same pause of a host, and with a faster one.
 var headlineContenders = []settings{
-	{Name: "rhid, as `rhid init` writes it", Program: rhid, Pair: true, FromInit: true, BFD: 300 * time.Millisecond},
-	{Name: "keepalived, 0.3 s adverts", Program: keepalived, Pair: true, Advert: 300 * time.Millisecond},
-	{Name: "keepalived, 0.1 s adverts", Program: keepalived, Pair: true, Advert: fastAdvert},
+	{Name: "rhid, as `rhid init` writes it", Program: rhid, Pair: true, HAProxy: true, FromInit: true, BFD: 300 * time.Millisecond},
+	{Name: "keepalived, 0.3 s adverts", Program: keepalived, Pair: true, HAProxy: true, Advert: 300 * time.Millisecond},
+	{Name: "keepalived, 0.1 s adverts", Program: keepalived, Pair: true, HAProxy: true, Advert: fastAdvert},
 }
 
 type headlineFault struct {
 	name   string
 	inject func(*failoverBench) (repair func())
+	every  time.Duration // between the client's connections
 }
 
 var headlineFaults = []headlineFault{
-	{"the service fails", (*failoverBench).stopService},
-	{"the host goes silent", (*failoverBench).silenceHost},
-	{"the host's firewall drops the VIP", (*failoverBench).dropVIP},
+	{"HAProxy is killed", (*failoverBench).killProxy, time.Millisecond},
+	{"HAProxy hangs", (*failoverBench).freezeProxy, probeInterval},
+	{"the host goes silent", (*failoverBench).silenceHost, probeInterval},
+	{"the host's firewall drops the VIP", (*failoverBench).dropVIP, probeInterval},
 }
 
 // TestHeadline measures the README's table. Each cell has its own network, and all run at once, under the same load.
@@ -68,6 +70,7 @@ func TestHeadline(t *testing.T) {
 func repeatFault(t *testing.T, contender settings, fault headlineFault) (outages samples) {
 	t.Helper()
 	b := startFailoverBench(t, contender)
+	b.connectEvery = fault.every
 	for len(outages) < headlineRuns && !slices.Contains(outages, math.Inf(1)) {
 		outages = append(outages, b.measureOutage(t, func() func() { return fault.inject(b) }))
 		time.Sleep(settleTime) // A silent VRRP master never gave up its address, so nothing shows when the standby has yielded.
@@ -89,14 +92,18 @@ func (s samples) meanSummary() string {
 	for _, value := range s {
 		variance += (value - mean) * (value - mean) / (n - 1)
 	}
-	return fmt.Sprintf("%.2f ± %.2f s", mean, studentT*math.Sqrt(variance/n))
+	margin := studentT * math.Sqrt(variance/n)
+	if mean < 0.1 {
+		return fmt.Sprintf("%.3f ± %.3f s", mean, margin)
+	}
+	return fmt.Sprintf("%.2f ± %.2f s", mean, margin)
 }
 
 // initConfiguration returns what `rhid init` writes, with the benchmark's secrets. It shortens the hold-down and
 // turns damping off, because the faults repeat within seconds. Neither setting affects a failover.
 func initConfiguration(node *lab.Node) string {
 	node.Rhid(strings.Fields("init --dir /run/init --node primary=10.99.0.10,standby=10.99.0.11 --router 10.99.0.1 " +
-		"--router-asn 65000 --asn 65010 --service atm --vip 10.200.0.1 --port 9100")...)
+		"--router-asn 65000 --asn 65010 --service atm --vip 10.200.0.1 --port 9100 --haproxy 10.99.0.1:9101")...)
 	node.WriteFile("/etc/rhid/bgp.password", "benchmark\n")
 	node.Must("chmod", "600", "/etc/rhid/bgp.password")
 	return strings.NewReplacer(

@@ -38,6 +38,8 @@ type settings struct {
 	Name, Program   string
 	BFD             time.Duration // rhid's interval; the router then also reflects routes
 	FromInit        bool          // rhid runs the file of `rhid init` instead of the template
+	HAProxy         bool          // The service is HAProxy, whose exit both programs notice as an event.
+	ProxyFile       string        // HAProxy's file on this host, by which keepalived finds its process
 	KeepConnections bool
 	ServiceProbes   bool          // rhid's service has `ports`, as `rhid init` writes it
 	LossTime        time.Duration // rhid's; 0 for its default
@@ -58,6 +60,9 @@ func (s settings) Targets() (addresses []string) {
 
 // CheckCommand is the health check of the programs that run a command.
 func (s settings) CheckCommand(target string) string {
+	if s.HAProxy { // The kernel completes a handshake for a hung proxy, so the check needs an answer.
+		return "/usr/bin/curl -sf -m 0.8 -o /dev/null http://" + target + healthAddress
+	}
 	if s.HTTP {
 		return "/usr/bin/curl -sf http://" + target + healthAddress
 	}
@@ -116,6 +121,10 @@ func (d *deployment) start(t *testing.T) {
 func startProgram(t *testing.T, node *lab.Node, s settings) *lab.Proc {
 	t.Helper()
 	const file = "/etc/bench.conf"
+	if s.HAProxy && s.Program == keepalived {
+		startTrackingKeepalived(t, node, s)
+		return nil
+	}
 	if s.FromInit {
 		node.WriteFile(file, initConfiguration(node))
 	} else {
