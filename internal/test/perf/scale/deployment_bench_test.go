@@ -87,7 +87,7 @@ func startDeployments(t *testing.T, protocol banklab.Protocol, binaries [2]strin
 	t.Helper()
 	atOnce(t, func(version int) {
 		pair[version] = banklab.StartDeployment(t, banklab.Deployment{
-			Protocol: protocol, Rhid: binaries[version], NoMonitor: true, EditFiles: func(dir string) { adaptFile(t, dir) },
+			Protocol: protocol, Rhid: binaries[version], NoMonitor: true, EditFiles: func(dir string) { adaptFile(t, dir, version == 0) },
 		})
 		pair[version].Node("srv-bj").ServeBackend(9000)
 		pair[version].Node("srv-sh").ServeBackend(9000)
@@ -97,7 +97,8 @@ func startDeployments(t *testing.T, protocol banklab.Protocol, binaries [2]strin
 }
 
 // adaptFile shortens the hold-down and turns damping off in rhid.yaml, so that the faults can be repeated.
-func adaptFile(t *testing.T, dir string) {
+// For the latest release it removes the keys that are newer.
+func adaptFile(t *testing.T, dir string, forRelease bool) {
 	t.Helper()
 	path := filepath.Join(dir, "rhid.yaml")
 	text, err := os.ReadFile(path)
@@ -105,6 +106,9 @@ func adaptFile(t *testing.T, dir string) {
 		t.Fatal(err)
 	}
 	edited := strings.ReplaceAll(string(text), "    order:", "    failback: {delay: 2s}\n    damping: {penalty: 0}\n    order:")
+	if forRelease {
+		edited = strings.ReplaceAll(edited, ", watch_exit: true", "")
+	}
 	if err := os.WriteFile(path, []byte(edited), 0o600); err != nil {
 		t.Fatal(err)
 	}
