@@ -12,6 +12,27 @@ export RHID_WHOLE_MATRIX=1
 # matrix TREE FLAGS...: run the matrix in a source tree.
 matrix() { "${GO:-go}" test -C "$1" -vet=off -count=1 -v -timeout 0 -run '^TestMatrix$' "./$simulator" "${@:2}"; }
 
+# install_simulator TREE: give an old source tree the newest simulator that compiles with its engine. That is this tree's,
+# unless it uses an input that the old engine lacks.
+install_simulator() {
+	local version
+	for version in '' $(git rev-list HEAD -- $simulator); do
+		rm -rf "${1:?}/$simulator"
+		if [ -z "$version" ]; then
+			cp -r $simulator "$1/$simulator"
+		else
+			git archive "$version" $simulator | tar -x -C "$1"
+		fi
+		[ -f "$1/$simulator/matrix_compare_test.go" ] || break
+		if "${GO:-go}" test -C "$1" -vet=off -c -o /dev/null "./$simulator" 2>/dev/null; then
+			[ -z "$version" ] || echo "compare-matrix: the engine of $commit needs the older simulator of ${version:0:12}"
+			return
+		fi
+	done
+	echo "compare-matrix: no simulator that records results compiles with the engine of $commit; choose a later commit" >&2
+	exit 1
+}
+
 cases=$({ cat $simulator/*.go && echo "$@"; } | sha256sum | cut -c-12)
 results=$PWD/bin/matrix/$commit-$cases.json
 if [ ! -s "$results" ]; then
@@ -19,8 +40,7 @@ if [ ! -s "$results" ]; then
 	source=$(mktemp -d)
 	trap 'rm -rf "$source"' EXIT
 	git archive "$commit" | tar -x -C "$source"
-	rm -rf "${source:?}/$simulator"
-	cp -r $simulator "$source/$simulator"
+	install_simulator "$source"
 	echo "compare-matrix: running the matrix with the engine of $commit; its log is ${results%.json}.log"
 	# A case that breaks an invariant of the simulator fails the run, but is recorded like any other.
 	matrix "$source" "$@" -record "$results" >"${results%.json}.log" 2>&1 || [ -s "$results" ] ||
