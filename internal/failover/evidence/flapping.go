@@ -102,7 +102,11 @@ func (s *Service) trackRepeatedOutages() {
 // flapping-filter-keeps-no-standby-out.
 func (s *Service) LANKeepsFailing(givenUp bool, own *clients.Decision) bool {
 	isOut := slices.ContainsFunc(s.view.VIPs(), func(vip netip.Prefix) bool { return s.isInLANGap(vip, givenUp, own) })
+	hadGaps := s.lanGaps.HasAny()
 	s.lanGaps.Track(&s.view.Clock, isOut, timing.GapScale{Unnoticed: timing.LossNoticedAtRest, Longest: s.stallTime()})
+	if s.lanGaps.HasAny() != hadGaps { // isInLANGap depends on that.
+		s.view.Recheck()
+	}
 	s.view.TrackSince(&s.servedInGapSince, isOut && own.Proven)
 	if s.view.Elapsed(s.servedInGapSince, timing.RecoveryNoticed) {
 		s.lanGaps.Forget()
