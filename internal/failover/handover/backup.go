@@ -65,7 +65,7 @@ func (t *transition) becomeBackup(state State, cause string) {
 // Script: silent-uplink.
 func (t *transition) trackStaleRoute() {
 	evidence := &t.in.Evidence
-	// A successor exports its route anew when this one changes its rank, and that moment must not change the rank back.
+	// The successor re-advertises when the backup route changes its rank. That brief gap must not change the rank back.
 	hasSuccessor := evidence.Successors.Routes != "" || t.againstStale
 	cutOff := t.State == Backup && hasSuccessor && evidence.Successors.Unroutable
 	if !cutOff {
