@@ -22,18 +22,18 @@ type proxyExit struct {
 // exitedProxy decides how long a node whose proxy has exited is only a last resort.
 //
 // The node has the fitness Stuck at once, so any other node takes over, and the route stays if there is none. That lasts until the proxy
-// answers again, or until the health check goes down as usual. A standby waits one Turn (0.5 s) longer than an announcer,
+// answers again, or until the health check goes down as usual. Any node but the elected one waits one Turn (0.5 s) longer,
 // and HoldDownStagger (0.3 s) for each earlier standby. The result is the reason, or the zero value.
 //
-// Without this rule, clients would wait for three failed health checks. Without the standby's wait, a restart of all proxies
+// Without this rule, clients would wait for three failed health checks. Without that further wait, a quick restart
 // would move the clients just after they had reconnected.
 //
-// Scripts: proxy-exits, proxies-restart-together, proxy-crashes-in-a-loop.
+// Scripts: proxy-exits, proxies-restart-together, proxy-returns-during-handover, proxy-crashes-in-a-loop.
 func (s *service) exitedProxy() services.Reason {
 	exit := &s.proxyExit
 	s.view.TrackSince(&exit.returnedAt, s.health.Exit == "" && exit.why != "")
 	wait := timing.Turn + time.Duration(max(0, len(s.earlierNodes())-1))*timing.HoldDownStagger
-	if s.act.Announcing() || !s.view.Within(exit.returnedAt, wait) {
+	if s.act.Verdict == services.Announce || !s.view.Within(exit.returnedAt, wait) {
 		exit.why = s.health.Exit
 	}
 	if exit.why == "" {
