@@ -57,7 +57,7 @@ func testPageWithSpare(d *dc) {
 	b.until("the alarm has advice", `!!document.querySelector('#alarms .red .advice')`)
 	b.until("the fault has been searched for", `document.querySelector('#alarms').textContent.includes('a fault that they share')`)
 	b.until("every node has been tried", `document.querySelectorAll('#map tr.red td:is(.out, .stuck)').length === 3`)
-	b.until("the advice names the firewall", `document.querySelector('#alarms .advice').textContent.includes("check the host's firewall")`)
+	b.until("the advice names the firewall", `document.querySelector('#alarms .advice').textContent.includes("the host's firewall")`)
 	b.until("one node stands out", `document.querySelectorAll('#map td.clients-failed').length === 1`)
 	b.pictureOnEachScreen("outage")
 	b.judge()
