@@ -24,7 +24,7 @@ func (h *routeHistory) trackHealth(at serviceAtNode, r *Record) {
 	wasFailed := h.failed[at]
 	h.failed[at] = !r.LastGood.IsZero() || r.Code == string(services.CodeKeptDown)
 	switch {
-	case h.openAt(at) == nil:
+	case h.openAt(at) == nil || h.isLeavingByPlan(at):
 	case !wasFailed && !r.LastGood.IsZero():
 		failure := h.beginFailure(at, r.LastGood)
 		c, _ := causeOf(r)
@@ -40,7 +40,7 @@ func (h *routeHistory) trackHealth(at serviceAtNode, r *Record) {
 func (h *routeHistory) suspectNode(r *Record) {
 	for _, name := range h.servicesAt(r.Subject) {
 		at := serviceAtNode{name, r.Subject}
-		if h.failed[at] || r.LastGood.IsZero() {
+		if h.failed[at] || h.isLeavingByPlan(at) || r.LastGood.IsZero() {
 			continue
 		}
 		failure := h.beginFailure(at, r.LastGood)

@@ -26,6 +26,8 @@ func TestFailureOfANodeRunsFromItsLastGoodSign(t *testing.T) {
 		r.Code = string(services.CodeNoRouter)
 		return r
 	}
+	handedOver := posRecord(4, "a", "service", "withdraw")
+	handedOver.Code = string(services.CodeBetterNode)
 	until := func(end time.Time) []Period {
 		return []Period{{Node: "a", From: second(5), To: end}}
 	}
@@ -48,6 +50,13 @@ func TestFailureOfANodeRunsFromItsLastGoodSign(t *testing.T) {
 		"not replaced":    {[]Record{dead, noRouter(10)}, nil},
 		"drain":           {[]Record{takeover(7), posRecord(10, "a", "service", "withdraw"), withdrawn}, nil},
 		"only b has died": {[]Record{failed("b", "withdraw")}, nil},
+
+		// Node a fails between its decision to withdraw and the read-back.
+		"crash after a handover":         {[]Record{takeover(2), handedOver, dead}, nil},
+		"failed check after a handover":  {[]Record{takeover(2), handedOver, failed("a", "withdraw"), withdrawn}, nil},
+		"cut off after a handover":       {[]Record{takeover(2), handedOver, noRouter(9), dead}, nil},
+		"crash after an undone handover": {[]Record{takeover(2), handedOver, posRecord(5, "a", "service", "hold"), dead}, until(second(10))},
+		"active-active, cut off":         {[]Record{takeover(2), noRouter(9), dead}, until(second(10))},
 	} {
 		routes := newRouteHistory(time.Time{})
 		for _, r := range slices.Insert(tt.records, 0, posRecord(1, "a", "route", "announced")) {
@@ -60,6 +69,23 @@ func TestFailureOfANodeRunsFromItsLastGoodSign(t *testing.T) {
 			}
 		}
 		if diff := cmp.Diff(tt.want, got); diff != "" {
+			t.Errorf("%s: %s", name, diff)
+		}
+	}
+}
+
+func TestRouteEndsAtTheDecisionToWithdraw(t *testing.T) {
+	want := []control.Held{
+		{Service: "pos", Node: "a", From: second(1), To: second(4)},
+		{Service: "pos", From: second(4)},
+	}
+	for name, last := range map[string]Record{
+		"read-back": posRecord(10, "a", "route", "withdrawn"),
+		"death":     nodeRecord(10, "b", "node", "a", "dead"),
+		"restart":   nodeRecord(10, "a", "daemon", "a", control.Started),
+	} {
+		records := []Record{posRecord(1, "a", "route", "announced"), posRecord(4, "a", "service", "withdraw"), last}
+		if diff := cmp.Diff(want, Holders(records, time.Time{}, nil)); diff != "" {
 			t.Errorf("%s: %s", name, diff)
 		}
 	}

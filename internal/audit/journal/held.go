@@ -28,7 +28,7 @@ func Holders(records []Record, since time.Time, present []control.Held) []contro
 func newRouteHistory(since time.Time) *routeHistory {
 	return &routeHistory{
 		since: since, open: map[string]map[string]*control.Held{}, routes: map[serviceAtNode]map[string]bool{},
-		ranks: map[serviceAtNode]int{}, leaves: map[serviceAtNode]time.Time{}, silent: map[string]time.Time{},
+		ranks: map[serviceAtNode]int{}, leaves: map[serviceAtNode]withdrawal{}, silent: map[string]time.Time{},
 		failed: map[serviceAtNode]bool{}, ongoing: map[string][]*nodeFailure{}, suspected: map[string][]*nodeFailure{},
 		keptRunning: map[*nodeFailure]bool{}, routerLosses: map[string][]time.Time{}, began: map[serviceAtNode]time.Time{},
 	}
@@ -60,6 +60,12 @@ func (h *routeHistory) includesEnd(end time.Time) bool { return end.IsZero() || 
 
 type serviceAtNode struct{ service, node string }
 
+// withdrawal is a node's decision to withdraw a route. The read-back follows later, or never if the node dies first.
+type withdrawal struct {
+	decided time.Time
+	planned bool // No fault of the node has forced the decision.
+}
+
 // routeHistory replays which nodes have announced each service, and when one of them failed while it did.
 type routeHistory struct {
 	since  time.Time
@@ -67,9 +73,9 @@ type routeHistory struct {
 	open   map[string]map[string]*control.Held // by service and node
 	routes map[serviceAtNode]map[string]bool   // announced routes, by the subject of their events
 	ranks  map[serviceAtNode]int
-	began  map[serviceAtNode]time.Time // when the latest route was announced, at whatever rank
-	leaves map[serviceAtNode]time.Time // when the withdrawal was decided
-	silent map[string]time.Time        // nodes that peers declared lost, with no record of their own since
+	began  map[serviceAtNode]time.Time  // when the latest route was announced, at whatever rank
+	leaves map[serviceAtNode]withdrawal // until the node decides to announce again
+	silent map[string]time.Time         // nodes that peers declared lost, with no record of their own since
 
 	failures  []*nodeFailure
 	failed    map[serviceAtNode]bool    // the health checks are down
@@ -121,10 +127,7 @@ func (h *routeHistory) take(r *Record) {
 	case r.Kind == "node":
 		h.trackSilence(r)
 	case r.Kind == "service" && r.What == "withdraw":
-		h.leaves[at] = r.Time
-		if r.Code == string(services.CodeNoRouter) {
-			h.routerLosses[r.Node] = append(h.routerLosses[r.Node], r.Time)
-		}
+		h.trackWithdrawal(at, r)
 	case r.Kind == "service" && (r.What == "announce" || r.What == "hold"):
 		delete(h.leaves, at)
 		h.ranks[at] = r.Rank
@@ -135,6 +138,27 @@ func (h *routeHistory) take(r *Record) {
 	case r.Kind == "route":
 		h.route(at, r)
 	}
+}
+
+func (h *routeHistory) trackWithdrawal(at serviceAtNode, r *Record) {
+	if r.Code == string(services.CodeNoRouter) {
+		h.routerLosses[r.Node] = append(h.routerLosses[r.Node], r.Time)
+	}
+	if !h.isLeavingByPlan(at) { // A fault after a planned withdrawal changes nothing for the clients.
+		_, isFault := causeOf(r)
+		h.leaves[at] = withdrawal{decided: r.Time, planned: !isFault}
+	}
+}
+
+// isLeaving reports whether a node has decided to withdraw its present route, and only the read-back is missing.
+func (h *routeHistory) isLeaving(at serviceAtNode) bool {
+	return h.openAt(at) != nil && h.leaves[at].decided.After(h.openAt(at).From)
+}
+
+// isLeavingByPlan reports whether a node is leaving without a fault, as at the end of a handover. Such a node has given
+// up its clients, so a failure of the node is no outage.
+func (h *routeHistory) isLeavingByPlan(at serviceAtNode) bool {
+	return h.isLeaving(at) && h.leaves[at].planned
 }
 
 func (h *routeHistory) trackSilence(r *Record) {
@@ -170,11 +194,7 @@ func (h *routeHistory) route(at serviceAtNode, r *Record) {
 		if len(h.routes[at]) > 0 {
 			return
 		}
-		when := h.leaves[at]
-		if !when.After(h.openAt(at).From) {
-			when = r.Time
-		}
-		h.end(at, when)
+		h.end(at, r.Time)
 		h.endFailuresIfServed(at.service, r.Time)
 	}
 }
@@ -186,9 +206,13 @@ func (h *routeHistory) begin(at serviceAtNode, when time.Time) {
 	}
 }
 
+// end closes a node's period at the given time, or at the node's decision to withdraw if that came first.
 func (h *routeHistory) end(at serviceAtNode, when time.Time) {
 	o := h.openAt(at)
 	o.To = when
+	if h.isLeaving(at) {
+		o.To = earlier(when, h.leaves[at].decided)
+	}
 	h.all = append(h.all, o)
 	delete(h.open[at.service], at.node)
 	if len(h.routes[at]) == 0 {

@@ -32,12 +32,14 @@ func testReportAcrossRelease(t *testing.T, commit string) {
 
 	crashed := time.Now()
 	p.restoreWithoutJournal()
+	// lb-2 has only just given the service back, so its death is no outage.
 	p.daemons[p.lb2].Kill()
+	p.awaitRecordedDeath(p.lb2, p.lb1, crashed)
 	p.daemons[p.lb2] = p.lb2.StartRhid(configFile)
 	p.awaitSteadyState()
 	p.awaitEqualReports(began)
 	if a := p.availability(crashed); len(a.Outages) != 1 || a.Outages[0].Node != "lb-1" {
-		t.Errorf("want the crash of lb-1, got %+v", a)
+		t.Errorf("want the crash of lb-1, got %+v:\n%s", a, p.lb2.Rhid("audit", "show", "-o", "wide"))
 	}
 
 	p.lb1.Must("sh", "-c", "ls /var/lib/rhid/journal/recovered/*.jsonl")

@@ -28,14 +28,22 @@ func (p *pair) awaitEqualReports(since time.Time) {
 	p.t.Log("\n" + p.lb1.Rhid(args...))
 }
 
+// awaitRecordedDeath waits until the survivor's journal has a record of the other node's death after a time.
+func (p *pair) awaitRecordedDeath(dead, survivor *lab.Node, since time.Time) {
+	p.t.Helper()
+	p.WaitFor("the death of "+dead.Name+" in the journal", patience, func() bool {
+		records := survivor.Rhid("audit", "show", "--kind", "node", "--since", since.Format(time.RFC3339Nano))
+		return strings.Contains(records, dead.Name+": dead")
+	})
+}
+
 // restoreWithoutJournal crashes lb-1, and starts it without its journal once lb-2 has taken over.
 func (p *pair) restoreWithoutJournal() {
 	p.t.Helper()
+	crashed := time.Now()
 	p.daemons[p.lb1].Kill()
 	p.WaitFor("the takeover", patience, func() bool { return nextHops(p.router.Kernel(vip+"/32")) == "lb-2" })
-	p.WaitFor("the death of lb-1 in the journal", patience, func() bool {
-		return strings.Contains(p.lb2.Rhid("audit", "show", "--kind", "node"), "lb-1: dead")
-	})
+	p.awaitRecordedDeath(p.lb1, p.lb2, crashed)
 	p.lb1.Must("rm", "-r", "/var/lib/rhid/journal")
 	p.daemons[p.lb1] = p.lb1.StartRhid(configFile)
 	p.awaitSteadyState()
