@@ -256,3 +256,29 @@ func TestOneLateReportIsNoSignOfDistrust(t *testing.T) {
 		}
 	})
 }
+
+// Gossip loses the first report in which n0 lists n1. The next exchange of digests is over 5 s away.
+func TestLostPeerReportIsNoSignOfDistrust(t *testing.T) {
+	inWorld(t, 2, func(w *world) {
+		keys := withKeys(t)
+		first := w.start("n0", keys)
+		w.publish(first, 1)
+		w.pass(10 * time.Millisecond) // n0 reports that it sees no peer.
+		joiner := w.start("n1", keys)
+		w.publish(joiner, 1)
+		w.pass(480 * time.Millisecond) // The next report of n0 is almost due.
+		first.step(time.Now())         // n0 settles, so no further report will follow.
+
+		first.mu.Lock()
+		first.replicator.PublishPeerReport(time.Now().Add(time.Second), first.configurations.hasNeverMatched)
+		first.replicator.Queue.Reset()
+		first.mu.Unlock()
+
+		for range 60 {
+			w.pass(100 * time.Millisecond)
+			if problems := joiner.problemSummary(); problems != "" {
+				w.t.Fatal(problems)
+			}
+		}
+	})
+}

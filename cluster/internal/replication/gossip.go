@@ -15,9 +15,11 @@ import (
 func (x *Replicator) gossip(e *record.Entry) {
 	b := &broadcast{from: x.self, version: x.Members.ProtocolVersion(), entry: *e}
 	b.stampOnly = len(b.Message()) > x.PacketLimit()
+	// One change of the membership alters every node's peer report, so a large cluster leaves those to gossip.
+	isRepeated := e.Key.Kind != record.PeerReport || len(x.Peers) < membership.MaxBurstNodes
 	if e.Ver.Origin != x.self {
 		x.scheduleNotice(e.Stamp)
-	} else if e.Key.Kind != record.PeerReport {
+	} else if isRepeated {
 		x.repeats.schedule(e.Key, !b.stampOnly, time.Now())
 	}
 	x.Queue.QueueBroadcast(b)
