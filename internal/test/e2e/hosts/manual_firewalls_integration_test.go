@@ -159,8 +159,7 @@ func (p *pair) readyStandbys() (ready int, other []control.Readiness) {
 	return ready, other
 }
 
-// startAndSettle starts the logs before the daemons, so that they cover the start too.
-func (p *pair) startAndSettle() {
+func (p *pair) startFirewallLogs() {
 	p.t.Helper()
 	for _, n := range p.Hosts {
 		n.Start("log", "sh", "-c", followLog)
@@ -169,6 +168,12 @@ func (p *pair) startAndSettle() {
 			return err == nil && strings.Contains(text, "listening")
 		})
 	}
+}
+
+// startAndSettle starts the logs before the daemons, so that they cover the start too.
+func (p *pair) startAndSettle() {
+	p.t.Helper()
+	p.startFirewallLogs()
 	p.start()
 	if _, ok := lab.Poll(patience/2, func() bool {
 		time.Sleep(500 * time.Millisecond)
@@ -293,6 +298,43 @@ func TestManualsFirewallsAtRest(t *testing.T) {
 			p.wantStrangerLogged()
 			for _, check := range c.then {
 				check(p)
+			}
+		})
+	}
+}
+
+// A node resets an unanswered service probe before it repeats it. When an outage ends, the active node therefore gets
+// resets whose SYNs it has never seen. Here the router drops only the SYNs, so that such resets keep coming.
+func TestManualsFirewallsLogNoResetOfALostProbe(t *testing.T) {
+	t.Parallel()
+	for name, setUp := range map[string]func(*pair){
+		"nftables":  (*pair).setUpNftables,
+		"firewalld": (*pair).setUpFirewalld,
+		"ufw":       func(p *pair) { p.setUpUFW(false) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			p := prepare(t, "", "")
+			setUp(p)
+			p.startFirewallLogs()
+			shell(p.Node("router"), `nft 'table inet acl { chain forward { type filter hook forward priority 0;
+				tcp dport 9100 tcp flags syn drop; }; }'`)
+			// The quotas are 20 resets of each family, because ufw logs none of the first 10.
+			shell(p.lb1, `nft 'table inet watch { set exceeded { type nf_proto; flags dynamic; };
+				chain input { type filter hook input priority -1;
+					meta nfproto ipv4 tcp flags rst ct state invalid quota over 800 bytes add @exceeded { meta nfproto };
+					meta nfproto ipv6 tcp flags rst ct state invalid quota over 1200 bytes add @exceeded { meta nfproto }; }; }'`)
+			for _, n := range p.Hosts {
+				n.StartRhid(configFile, "--node", n.Name)
+			}
+			p.WaitFor("the resets", patience, func() bool {
+				time.Sleep(200 * time.Millisecond)
+				families := p.lb1.Must("nft", "list", "set", "inet", "watch", "exceeded")
+				return strings.Contains(families, "ipv4") && strings.Contains(families, "ipv6")
+			})
+			p.wantStrangerLogged() // Any earlier line has then reached the file too.
+			if log := p.lb1.Must("head", "-20", firewallLog); strings.Contains(log, "Flags [R]") {
+				t.Errorf("the firewall has logged resets:\n%s", log)
 			}
 		})
 	}
