@@ -81,14 +81,23 @@ func (s *Service) Update(announcing bool, ownRoute func(doubted bool) evidence.O
 // awaitsUpdate decides whether a route still counts as exported while a change of its attributes is on its way.
 //
 // After a change of rank, the read-back shows the route as pending until the router has acknowledged the update. The route
-// stays exported for UpdateGrace (1 s), unless it is refused or the sessions are lost.
+// stays exported for UpdateGrace (1 s), unless it is refused or the sessions are lost. The update of a kernel route may first have to
+// wait for `kernel.spacing`, so that time is added while the node has a router.
 //
-// Without this rule, two announcers that swap ranks would each see the other fail, and swap for ever.
+// Without this rule, two announcers that swap ranks would each see the other fail, and swap for ever. A node that recovers at that moment
+// would also see no active peer, skip its hold-down, and take the clients back.
 //
 // Script: update-grace.
 func (s *Service) awaitsUpdate(current *status.Export) bool {
 	awaitsReadBack := s.Summary.All && !current.All && current.Refused == ""
-	return awaitsReadBack && s.hasSessions && s.view.Within(s.updatedAt, timing.UpdateGrace)
+	if !awaitsReadBack || !s.hasSessions {
+		return false
+	}
+	grace := timing.UpdateGrace
+	if s.view.Via(model.ViaKernel) && s.noRouter().Code == "" {
+		grace += s.view.Node.Config().Kernel.Spacing
+	}
+	return s.view.Within(s.updatedAt, grace)
 }
 
 // hasVanished decides whether this node's exported routes have left every router without a known cause.

@@ -39,6 +39,16 @@ func (f *fixture) evaluate(verdict services.Verdict) Obstacles {
 	return obstacles
 }
 
+// readBackFromKernel has the routing daemon show the route of every VIP in a state.
+func (f *fixture) readBackFromKernel(state announce.PlaceState) {
+	readBack := bgpRoute(at(state))
+	readBack.Routes = map[string]announce.RouteStatus{model.ViaKernel: readBack.Routes[model.ViaBGP]}
+	for _, vip := range f.v.VIPs() {
+		f.vips.Apply(vip, readBack)
+	}
+	f.update()
+}
+
 // refuse has the routers refuse the first VIP, and the node withdraw it.
 func (f *fixture) refuse() {
 	f.readBack(filtered())
@@ -75,6 +85,29 @@ func TestRouteStaysExportedWhileItsUpdateIsReadBack(t *testing.T) {
 		f.sessions(tt.session)
 		f.advance(tt.after)
 		expect(t, name, f.readBack(tt.place).All, tt.want)
+	}
+}
+
+func TestKernelRouteStaysExportedWhileItsUpdateWaitsForTheSpacing(t *testing.T) {
+	const spacing = time.Second
+	for name, tt := range map[string]struct {
+		after  time.Duration
+		faults []DaemonFault
+		want   bool
+	}{
+		"pending":           {spacing + timing.UpdateGrace - 1, nil, true},
+		"for too long":      {spacing + timing.UpdateGrace, nil, false},
+		"neighbour is lost": {timing.UpdateGrace, []DaemonFault{{IPv4: true}}, false},
+	} {
+		f := newConnected()
+		f.conf.Via = []string{model.ViaKernel}
+		f.v.Node.Config().Kernel.Spacing = spacing
+		f.readBackFromKernel(announce.Present)
+		f.AttributesChanged()
+		f.table.daemonFaults = tt.faults
+		f.advance(tt.after)
+		f.readBackFromKernel(announce.Pending)
+		expect(t, name, f.Summary.All, tt.want)
 	}
 }
 
@@ -124,12 +157,8 @@ func TestProbeConfirmsAnOSPFRouteBeforeItsAcknowledgement(t *testing.T) {
 		f := newFixture()
 		f.conf.Via = []string{model.ViaKernel}
 		f.own = tt.own
-		for _, state := range []announce.PlaceState{tt.before, tt.read} {
-			readBack := bgpRoute(at(state))
-			readBack.Routes = map[string]announce.RouteStatus{model.ViaKernel: readBack.Routes[model.ViaBGP]}
-			f.vips.Apply(firstVIP(), readBack)
-			f.update()
-		}
+		f.readBackFromKernel(tt.before)
+		f.readBackFromKernel(tt.read)
 		expect(t, name, f.vips.TakeChanges()[firstVIP()].Routes[model.ViaKernel].Places[0].State, tt.want)
 	}
 }
