@@ -73,8 +73,7 @@ func TestFromExaBGP(t *testing.T) {
 	// The cutover, standby first. With ports it would not announce beside ExaBGP.
 	p.install(strings.Replace(config, "ports:", "# ports:", 1))
 	client.Reset()
-	p.addRhidToRouter()
-	p.waitRoutes(2)
+	route := p.Node("router").WatchFIB(routedVIP + "/32")
 	convert := func(n *lab.Node) {
 		exabgp[n].Signal(syscall.SIGTERM)
 		if err := exabgp[n].Wait(patience); err != nil {
@@ -82,6 +81,7 @@ func TestFromExaBGP(t *testing.T) {
 		}
 		p.waitRoutes(1)
 		n.Must("ip", "address", "flush", "dev", "lo", "to", routedVIP)
+		p.addRhidToRouter("--node", n.Name)
 		p.goLive(n)
 		p.waitRoutes(2)
 	}
@@ -100,6 +100,9 @@ func TestFromExaBGP(t *testing.T) {
 	// The active ExaBGP ends without a handover, so a connection may fail until the router has withdrawn its route.
 	if result := client.Stop(); result.LongestOutage > time.Second {
 		t.Errorf("clients during the cutover: %+v", result)
+	}
+	if events := route.Events(); slices.ContainsFunc(events, func(e lab.FIBEvent) bool { return e.Kind == lab.FIBDelete }) {
+		t.Errorf("the router lost its route during the cutover: %+v", events)
 	}
 }
 

@@ -85,10 +85,11 @@ func (p *pair) configureRouter(text string) {
 	router.Must("vtysh", "-f", "/tmp/merge.conf")
 }
 
-func (p *pair) addRhidToRouter() {
+func (p *pair) addRhidToRouter(flags ...string) {
 	p.t.Helper()
 	p.Node("router").Must("sh", "-c", "pgrep -x bfdd || /usr/lib/frr/bfdd -d")
-	p.configureRouter(p.lb1.Rhid("config", "router", configFile, "--for", "frr", "--secrets", "--router-wide"))
+	args := append([]string{"config", "router", configFile, "--for", "frr", "--secrets", "--router-wide"}, flags...)
+	p.configureRouter(p.lb1.Rhid(args...))
 }
 
 func (p *pair) startShadows() {
