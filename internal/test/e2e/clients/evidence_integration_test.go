@@ -353,6 +353,8 @@ func TestLastNodeWithFilteredProbesIsNotDown(t *testing.T) {
 		// Until a client has come after the loss of the probes, nothing shows that the service still works.
 		served := clients.Result().OK
 		p.WaitFor("two served clients", patience, func() bool { return clients.Result().OK >= served+2 })
+		// The last client may be the first since the loss, and the client watch counts it only with its next sample.
+		p.awaitView("no outage", "web", time.Second, last, isNoOutage)
 		p.holdView("no outage", "web", 20*time.Second, last, isNoOutage)
 		reopen()
 		p.holdView("no outage", "web", 5*time.Second, last, isNoOutage)
