@@ -43,14 +43,21 @@ func (n *network) reportLoops(router device) {
 
 // outages leaves out what routers lose when they switch between two valid routes: one request
 // if they delete a route before adding the next, and those in a microloop (RFC 5715).
+//
+// A withdrawal and the new route pass through the routers one after the other, so a single request can reach the new
+// node before the withdrawal reaches the branch. That request does not end the outage.
 func (n *network) outages(vip string) (found []labcluster.Period) {
 	n.t.Helper()
 	all := n.clients[vip].periods(n.measuredFrom)
 	for i, p := range all {
 		moved := i > 0 && i < len(all)-1 && all[i-1].Server != all[i+1].Server
 		dropped := slices.DeleteFunc(slices.Clone(p.Attempts), func(a lab.Attempt) bool { return a.Error == forwardingLoop })
+		last := len(found) - 1
+		followsSingleAnswer := last >= 0 && found[last].To.Equal(all[i-1].From) && len(all[i-1].Attempts) == 1
 		switch {
 		case !p.IsOutage():
+		case followsSingleAnswer:
+			found[last].To = p.To
 		case !moved, len(dropped) > 1, p.Length() > maxMicroloop:
 			found = append(found, p)
 		case len(dropped) < len(p.Attempts):
