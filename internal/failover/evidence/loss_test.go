@@ -344,6 +344,17 @@ func TestAnnouncementThatIsLearnedAfterTheHeartbeat(t *testing.T) {
 	}
 }
 
+// A peer's new state can also arrive first, for example through a third node, while the peer still counts as dead.
+func TestAnnouncementThatIsLearnedBeforeThePeerIsAlive(t *testing.T) {
+	w := newWorld(t, parseModel(t, ""))
+	inTurn(announces("a2", term(1)), dies("a2"), says("a2", term(2)))(w)
+	w.TrackPeers()
+	becomes("a2", cluster.Alive)(w)
+	if _, missed := w.TrackPeers(); len(missed) != 1 {
+		t.Errorf("missed %v, want a2", missed)
+	}
+}
+
 // The journal names the first VIP that is lost, which must not depend on chance.
 func TestOwnPathsFollowTheConfiguredOrder(t *testing.T) {
 	const vips = "10.255.0.14/32, 10.255.0.11/32, 10.255.0.15/32, 10.255.0.12/32, 10.255.0.10/32, 10.255.0.13/32"

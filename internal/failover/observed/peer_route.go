@@ -61,7 +61,10 @@ func (s *Service) TrackPeers() (exported, missed []string) {
 		if announcing && route.beganUnheard(&state) {
 			missed = append(missed, peer.Name)
 		}
-		route.term = state.Term
+		// A returning peer's state can arrive while the peer still counts as dead. Its new term must remain a change until the peer is alive.
+		if peer.Liveness != cluster.Dead {
+			route.term = state.Term
+		}
 		s.trackContact(route, peer)
 	}
 	return exported, missed
