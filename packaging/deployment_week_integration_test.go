@@ -30,11 +30,9 @@ func TestWeek(t *testing.T) {
 		t.Parallel()
 		d := startFreshHosts(t, "BGP", buildReleasedDeb(t, lab.LatestRelease), spareHost)
 		d.deliverPackage(deb)
-		d.follow(d.setupStepsOfRelease())
+		d.follow(d.setupStepsOfRelease(lab.LatestRelease))
 		d.startClients(atm, pos, counter, esign)
 		d.step("upgrade", d.upgrade)
-		d.step("the pasted script after the upgrade", d.runPastedScript)
-		d.step("upgrade to servers in each site", d.changeToServersInEachSite)
 		d.runWeek()
 	})
 	t.Run("OSPF", func(t *testing.T) {
@@ -57,14 +55,11 @@ func (d *deployment) deliverPackage(deb string) {
 	output(d.t, "cp", deb, d.hosts[spareHost].file("/root/"))
 }
 
-// setupStepsOfRelease returns the setup from the latest release's production page, and makes esign active in both sites.
-func (d *deployment) setupStepsOfRelease() string {
-	const routing = "## 2. Configure the routing"
-	const esignInEachSite = "```diff fragment\n# rhid.yaml\n   - name: esign\n+    scope: site\n```\n"
-	page := output(d.t, "git", "show", lab.LatestRelease+":"+productionPage)
+// setupStepsOfRelease returns the setup from a release's production page.
+func (d *deployment) setupStepsOfRelease(commit string) string {
+	page := output(d.t, "git", "show", commit+":"+productionPage)
 	setup, _ := d.cut(d.selectVariant(page), "## 6. Verify")
-	before, after := d.cut(setup, routing)
-	return before + esignInEachSite + routing + after
+	return setup
 }
 
 func (d *deployment) runWeek() {
@@ -131,29 +126,6 @@ func (d *deployment) upgrade() {
 		if version := d.hosts[node].status().Version; !strings.Contains(version, testVersion) {
 			d.t.Errorf("%s runs version %q", node, version)
 		}
-	}
-}
-
-// runPastedScript repairs a standby's firewall with the copy of push-files that the operator took from the release's page.
-func (d *deployment) runPastedScript() {
-	const standby = "lb-sh-2"
-	d.closePort(standby, atm)
-	d.must(monitorHost, "touch -d yesterday /etc/prometheus/rhid-nodes.yml")
-	d.must(operatorHost, "./push-files")
-	d.must(standby, "nft list table inet filter | grep -q 'dport 8001 '")
-	d.must(monitorHost, "find /etc/prometheus/rhid-nodes.yml -mmin -1 | grep -q .")
-}
-
-// changeToServersInEachSite follows the upgrade notes, which must move no service and lose no connection.
-func (d *deployment) changeToServersInEachSite() {
-	_, steps := d.cut(d.section(d.page(upgradingPage), "From 0.8.0"), "### Change to servers in each site")
-	d.follow(steps)
-	for _, node := range d.nodes() {
-		site := "shanghai"
-		if isSameSite(node, operatorHost) {
-			site = "beijing"
-		}
-		d.must(node, "cmp haproxy-"+site+".cfg /etc/haproxy/haproxy.cfg && grep -q watch_servers /etc/rhid/rhid.yaml")
 	}
 }
 

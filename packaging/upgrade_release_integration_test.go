@@ -8,6 +8,10 @@ import (
 	"rhid/internal/test/lab"
 )
 
+func TestDebUpgradesRunningV08Release(t *testing.T) {
+	testDebUpgrade(t, lab.V08Release)
+}
+
 func TestDebUpgradesRunningV07Release(t *testing.T) {
 	testDebUpgrade(t, lab.V07Release)
 }

@@ -67,7 +67,7 @@ mapfile -t pkgs <<<"$pkgs"
 test=("${GO:-go}" test -tags integration -vet=off) # make lint runs vet
 "${test[@]}" -exec true "${pkgs[@]}" >/dev/null 2>&1 || true # what does not compile is reported below
 case $tier in
-smoke | core | week) ;;
+smoke | core) ;;
 release | measure) scripts/build-release.sh --all >/dev/null ;;
 *) scripts/build-release.sh >/dev/null ;;
 esac

@@ -8,6 +8,10 @@ import (
 	"rhid/internal/test/lab"
 )
 
+func TestRolloutWithV08Release(t *testing.T) {
+	testRolloutWithRelease(t, lab.V08Release)
+}
+
 func TestRolloutWithV07Release(t *testing.T) {
 	testRolloutWithRelease(t, lab.V07Release)
 }

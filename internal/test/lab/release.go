@@ -10,8 +10,10 @@ import (
 
 // The released commits that tests run. scripts/build-release.sh reads these lines.
 const (
-	// LatestRelease is the release that this tree must run side by side with: version 0.8.0.
-	LatestRelease = "1e3029af"
+	// LatestRelease is the release that this tree must run side by side with: version 0.9.0.
+	LatestRelease = "50c835b6"
+	// V08Release is version 0.8.0. It reads no fragments of gossip, and watches neither a proxy's exit nor its servers.
+	V08Release = "1e3029af"
 	// V07Release is version 0.7.0. It reports no outages, and refuses the keys that state the OSPF link.
 	V07Release = "b26295de"
 	// V06Release is version 0.6.0. It makes every OSPF link point-to-point, and has no scheduled drills.

@@ -8,6 +8,11 @@ import (
 	"rhid/internal/test/lab"
 )
 
+func TestReportAcrossV08Release(t *testing.T) {
+	t.Parallel()
+	testReportAcrossRelease(t, lab.V08Release)
+}
+
 func TestReportAcrossV07Release(t *testing.T) {
 	t.Parallel()
 	testReportAcrossRelease(t, lab.V07Release)

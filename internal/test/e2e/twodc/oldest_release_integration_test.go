@@ -9,6 +9,11 @@ import (
 	"rhid/internal/test/lab"
 )
 
+func TestRollingUpgradeFromV08Release(t *testing.T) {
+	from := upgradeSource{commit: lab.V08Release, afterFirstUpgrade: (*dc).wantDoctorToReachAllNodes}
+	play(t, scenario{from.commit, from.testUpgradeAndRollback})
+}
+
 func TestRollingUpgradeFromV07Release(t *testing.T) {
 	from := upgradeSource{commit: lab.V07Release, afterFirstUpgrade: (*dc).wantDoctorToReachAllNodes}
 	play(t, scenario{from.commit, from.testUpgradeAndRollback})

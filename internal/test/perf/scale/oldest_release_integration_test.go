@@ -8,6 +8,10 @@ import (
 	"rhid/internal/test/lab"
 )
 
+func TestV08NodeFollowsLargeStates(t *testing.T) {
+	testRollbackWithLargeStates(t, lab.V08Release)
+}
+
 func TestV07NodeFollowsLargeStates(t *testing.T) {
 	testRollbackWithLargeStates(t, lab.V07Release)
 }
