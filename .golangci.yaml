@@ -100,14 +100,14 @@ linters:
           files: ["${config-path}/internal/config/model/**"]
           deny:
             - {pkg: rhid/cluster, desc: "the model is a configuration as one node runs it; what others say is state"}
-            - {pkg: rhid/internal/api/control, desc: "the model holds no state and reports nothing; internal/api/report does"}
+            - {pkg: rhid/internal/api/control, desc: "the model holds no state and reports nothing; internal/report does"}
             - {pkg: rhid/internal/daemon, desc: "the daemon runs a model, not the other way round"}
-            - {pkg: rhid/internal/api/report, desc: "the model holds no state and reports nothing; internal/api/report does"}
+            - {pkg: rhid/internal/report, desc: "the model holds no state and reports nothing; internal/report does"}
         failover:
           files: ["${config-path}/internal/failover/**", "!$test"]
           deny:
             - {pkg: rhid/announce/, desc: "the engine imports no backend; internal/daemon turns their state into events"}
-            - {pkg: rhid/internal/api/report, desc: "report reads the engine's state, not the other way round"}
+            - {pkg: rhid/internal/report, desc: "report reads the engine's state, not the other way round"}
             - {pkg: rhid/internal/sys/state, desc: "the engine does no I/O; it returns effects"}
             - {pkg: net$, desc: "the engine does no I/O; it returns effects"}
             - {pkg: os, desc: "the engine does no I/O; it returns effects"}
@@ -120,7 +120,7 @@ linters:
           deny:
             - {pkg: rhid/internal, desc: "the next state depends on the input alone"}
         report:
-          files: ["${config-path}/internal/api/report/**"]
+          files: ["${config-path}/internal/report/**"]
           deny:
             - {pkg: rhid/internal/daemon, desc: "report says what a snapshot holds; it never asks the loop"}
             - {pkg: log/slog, desc: "report makes sentences; the daemon's journal writes them"}
@@ -150,6 +150,11 @@ linters:
             - {pkg: rhid/, desc: "every package may read the catalogue, so it knows none of them"}
             - {pkg: net, desc: "the catalogue does no I/O"}
             - {pkg: os, desc: "the catalogue does no I/O"}
+        api:
+          files: ["${config-path}/internal/api/**", "!$test"]
+          deny:
+            - {pkg: rhid/internal/failover, desc: "the API's types lie below the engine, which imports them"}
+            - {pkg: rhid/internal/report, desc: "the reports lie above the engine, and fill the API's types"}
         control:
           files: ["${config-path}/internal/api/control/**", "!$test"]
           deny:
@@ -159,7 +164,7 @@ linters:
           deny:
             - {pkg: rhid/internal/daemon, desc: "controlhttp holds no state and knows no daemon; it asks through an interface of its own"}
         web:
-          files: ["${config-path}/internal/api/web/**", "!$test"]
+          files: ["${config-path}/internal/web/**", "!$test"]
           deny:
             - {pkg: rhid/internal/daemon, desc: "web holds no state and knows no daemon; it asks through an interface of its own"}
             - {pkg: rhid/internal/config, desc: "web is told who may ask; internal/daemon reads that from the files"}
@@ -211,9 +216,9 @@ linters:
           deny:
             - {pkg: github.com/hashicorp/memberlist, desc: "its traps are dealt with in one place: cluster"}
         prometheus:
-          files: ["!${config-path}/internal/api/web/**"]
+          files: ["!${config-path}/internal/web/**"]
           deny:
-            - {pkg: github.com/prometheus, desc: "metrics are made of a snapshot at each scrape, in internal/api/web; nothing else counts for them"}
+            - {pkg: github.com/prometheus, desc: "metrics are made of a snapshot at each scrape, in internal/web; nothing else counts for them"}
         cobra:
           files: ["!${config-path}/internal/cli/*.go"]
           deny:

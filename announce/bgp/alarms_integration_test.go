@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"rhid/announce/bgp"
-	"rhid/internal/api/report"
 	"rhid/internal/config/model" //nolint:depguard // only to word the alarms of real sessions
+	"rhid/internal/report"
 )
 
 func init() {

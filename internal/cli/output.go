@@ -11,7 +11,7 @@ import (
 	"golang.org/x/text/width"
 
 	"rhid/internal/api/control"
-	"rhid/internal/api/report"
+	"rhid/internal/report"
 )
 
 func printJSON(w io.Writer, v any) error {

@@ -12,9 +12,9 @@ import (
 
 	"rhid/cluster"
 	"rhid/internal/api/control"
-	"rhid/internal/api/report"
 	"rhid/internal/failover/override"
 	"rhid/internal/peers"
+	"rhid/internal/report"
 	"rhid/internal/sys/conncount"
 )
 

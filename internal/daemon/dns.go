@@ -7,13 +7,13 @@ import (
 	"encoding/json"
 	"time"
 
-	"rhid/internal/api/report"
 	"rhid/internal/config"
 	"rhid/internal/config/model"
 	"rhid/internal/dns/clients"
 	"rhid/internal/dns/feed"
 	"rhid/internal/dns/policy"
 	"rhid/internal/failover"
+	"rhid/internal/report"
 	"rhid/internal/sys/state"
 )
 

@@ -10,9 +10,9 @@ import (
 
 	"rhid/cluster"
 	"rhid/internal/api/control"
-	"rhid/internal/api/report"
 	"rhid/internal/config/model"
 	"rhid/internal/doctor"
+	"rhid/internal/report"
 )
 
 // askDoctor is the subject of the request that makes a peer examine its host.

@@ -10,10 +10,10 @@ import (
 
 	"rhid/announce"
 	"rhid/announce/kernel/readback"
-	"rhid/internal/api/report"
 	"rhid/internal/config"
 	"rhid/internal/config/model"
 	"rhid/internal/failover"
+	"rhid/internal/report"
 	"rhid/internal/sys/async"
 	"rhid/internal/sys/beat"
 )

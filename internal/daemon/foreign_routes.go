@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"rhid/announce/bgp"
-	"rhid/internal/api/report"
 	"rhid/internal/config/model"
 	"rhid/internal/failover"
+	"rhid/internal/report"
 )
 
 // foreignRoutes are routes from outside the cluster that overlap a VIP. They raise alarms, but cause no failover.

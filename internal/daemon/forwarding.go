@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"rhid/announce/forward"
-	"rhid/internal/api/report"
 	"rhid/internal/failover"
 	"rhid/internal/failover/retention"
+	"rhid/internal/report"
 )
 
 // chainsFile stores failover.Effects.Chains.

@@ -4,8 +4,8 @@ import (
 	"net/netip"
 
 	"rhid/announce/bgp"
-	"rhid/internal/api/report"
 	"rhid/internal/gateways"
+	"rhid/internal/report"
 )
 
 // trackGateways passes the sessions on for bgp.track_gateways.

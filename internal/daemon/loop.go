@@ -12,7 +12,6 @@ import (
 	"rhid/checks"
 	"rhid/cluster"
 	"rhid/internal/api/control"
-	"rhid/internal/api/report"
 	"rhid/internal/audit/recording"
 	"rhid/internal/config/model"
 	"rhid/internal/failover"
@@ -20,6 +19,7 @@ import (
 	"rhid/internal/failover/observed"
 	"rhid/internal/failover/recovery"
 	"rhid/internal/failover/retention"
+	"rhid/internal/report"
 	"rhid/internal/sys/state"
 	"rhid/services"
 )

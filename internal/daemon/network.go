@@ -13,12 +13,12 @@ import (
 	"rhid/announce/forward"
 	"rhid/announce/kernel"
 	"rhid/cluster"
-	"rhid/internal/api/report"
 	"rhid/internal/clientwatch"
 	"rhid/internal/config/model"
 	"rhid/internal/dns/feed"
 	"rhid/internal/gateways"
 	"rhid/internal/pathprobe"
+	"rhid/internal/report"
 	"rhid/internal/sys/beat"
 	"rhid/internal/sys/conncount"
 )

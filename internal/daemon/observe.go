@@ -8,9 +8,9 @@ import (
 
 	"rhid/announce/bfd"
 	"rhid/cluster"
-	"rhid/internal/api/report"
 	"rhid/internal/failover"
 	"rhid/internal/failover/observed"
+	"rhid/internal/report"
 	"rhid/internal/standbyprobe"
 )
 

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"rhid/internal/api/control"
-	"rhid/internal/api/report"
 	"rhid/internal/config"
 	"rhid/internal/doctor"
+	"rhid/internal/report"
 	"rhid/services"
 )
 

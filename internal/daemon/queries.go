@@ -10,7 +10,6 @@ import (
 
 	"rhid/checks"
 	"rhid/internal/api/control"
-	"rhid/internal/api/report"
 	"rhid/internal/audit/journal"
 	"rhid/internal/audit/replication"
 	"rhid/internal/config"
@@ -18,6 +17,7 @@ import (
 	"rhid/internal/dns/steering"
 	"rhid/internal/doctor"
 	"rhid/internal/peers"
+	"rhid/internal/report"
 	"rhid/internal/sys/conncount"
 	"rhid/services"
 )

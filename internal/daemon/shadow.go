@@ -14,9 +14,9 @@ import (
 
 	"rhid/cluster"
 	"rhid/internal/api/control"
-	"rhid/internal/api/report"
 	"rhid/internal/config/model"
 	"rhid/internal/peers"
+	"rhid/internal/report"
 	"rhid/internal/shadow"
 )
 

@@ -10,8 +10,8 @@ import (
 	"rhid/checks"
 	"rhid/cluster"
 	"rhid/internal/api/control"
-	"rhid/internal/api/report"
 	"rhid/internal/config/model"
+	"rhid/internal/report"
 )
 
 // Snapshot collects the state of the event loop, the checks and the backends.

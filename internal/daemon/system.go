@@ -11,12 +11,12 @@ import (
 	"rhid/checks"
 	"rhid/internal/api/control"
 	"rhid/internal/api/controlhttp"
-	"rhid/internal/api/report"
 	"rhid/internal/audit/journal"
 	"rhid/internal/config"
 	"rhid/internal/config/model"
 	"rhid/internal/doctor"
 	"rhid/internal/pathprobe"
+	"rhid/internal/report"
 	"rhid/internal/sys/firewallreload"
 	"rhid/internal/sys/hostnet"
 )

@@ -13,11 +13,11 @@ import (
 	"rhid/checks"
 	"rhid/cluster"
 	"rhid/internal/api/control"
-	"rhid/internal/api/report"
 	"rhid/internal/config"
 	"rhid/internal/config/model"
 	"rhid/internal/failover/status"
 	"rhid/internal/failover/timing"
+	"rhid/internal/report"
 	"rhid/services"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"rhid/cluster"
 	"rhid/internal/api/control"
-	"rhid/internal/api/report"
+	"rhid/internal/report"
 )
 
 // SubjectLocal is the subject of the request for a node's own part of the status page.

@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"rhid/internal/api/control"
-	"rhid/internal/api/report"
 	"rhid/internal/audit/journal"
 	"rhid/internal/failover/timing"
 	"rhid/internal/peers"
+	"rhid/internal/report"
 	"rhid/internal/sys/async"
 	"rhid/internal/sys/beat"
 )

@@ -11,10 +11,10 @@ import (
 
 	"rhid/internal/alarm"
 	"rhid/internal/api/control"
-	"rhid/internal/api/report"
 	"rhid/internal/audit/journal"
 	"rhid/internal/config"
 	"rhid/internal/config/model"
+	"rhid/internal/report"
 )
 
 func TestAlarmIsJournalledAgainWhenItsCauseChanges(t *testing.T) {

@@ -10,9 +10,9 @@ import (
 
 	"rhid/cluster"
 	"rhid/internal/api/control"
-	"rhid/internal/api/report"
 	"rhid/internal/failover/timing"
 	"rhid/internal/peers"
+	"rhid/internal/report"
 	"rhid/internal/sys/async"
 )
 

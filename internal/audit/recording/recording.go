@@ -7,7 +7,7 @@ import (
 	"log/slog"
 
 	"rhid/internal/api/control"
-	"rhid/internal/api/report"
+	"rhid/internal/report"
 )
 
 // Snapshotter returns the daemon's present state. The snapshot's Services overwrite buffer, which may be nil.

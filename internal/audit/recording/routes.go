@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"rhid/announce"
-	"rhid/internal/api/report"
 	"rhid/internal/config/model"
+	"rhid/internal/report"
 )
 
 // RouteRecorder records when routes are read back as announced, withdrawn, refused or repaired.

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"rhid/internal/api/control"
-	"rhid/internal/api/report"
 	"rhid/internal/audit/journal"
 	"rhid/internal/config"
+	"rhid/internal/report"
 	"rhid/internal/sys/async"
 	"rhid/internal/sys/beat"
 )

@@ -14,10 +14,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"rhid/internal/api/control"
-	"rhid/internal/api/report"
 	"rhid/internal/audit/journal"
 	"rhid/internal/config"
 	"rhid/internal/config/model"
+	"rhid/internal/report"
 )
 
 func newTestRecorder() (*StateRecorder, *config.Config) {

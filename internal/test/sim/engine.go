@@ -15,7 +15,6 @@ import (
 	"rhid/checks"
 	"rhid/cluster"
 	"rhid/internal/api/control"
-	"rhid/internal/api/report"
 	"rhid/internal/clientwatch"
 	"rhid/internal/config/model"
 	"rhid/internal/failover"
@@ -25,6 +24,7 @@ import (
 	"rhid/internal/failover/recovery"
 	"rhid/internal/failover/timing"
 	"rhid/internal/pathprobe"
+	"rhid/internal/report"
 )
 
 const (

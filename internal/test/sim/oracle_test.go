@@ -10,7 +10,7 @@ import (
 
 	"rhid/announce"
 	"rhid/internal/api/control"
-	"rhid/internal/api/report"
+	"rhid/internal/report"
 )
 
 // wrongDriver runs the real engines, and changes what goes in or comes out.

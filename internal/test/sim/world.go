@@ -12,9 +12,9 @@ import (
 	"rhid/announce"
 	"rhid/cluster"
 	"rhid/internal/api/control"
-	"rhid/internal/api/report"
 	"rhid/internal/config"
 	"rhid/internal/pathprobe"
+	"rhid/internal/report"
 	"rhid/services"
 )
 

@@ -19,9 +19,9 @@ import (
 	"rhid/checks"
 	"rhid/cluster/memnet"
 	"rhid/internal/api/control"
-	"rhid/internal/api/report"
 	"rhid/internal/daemon"
 	"rhid/internal/pathprobe"
+	"rhid/internal/report"
 	"rhid/internal/sys/beat"
 	"rhid/internal/test/sim"
 )

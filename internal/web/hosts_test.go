@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"rhid/internal/api/control"
-	"rhid/internal/api/report"
+	"rhid/internal/report"
 )
 
 // others answers for node b, whose clock is an hour behind. Node c hangs.

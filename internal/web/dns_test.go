@@ -9,10 +9,10 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/testutil/promlint"
 
-	"rhid/internal/api/report"
 	"rhid/internal/config"
 	"rhid/internal/dns/feed"
 	"rhid/internal/dns/policy"
+	"rhid/internal/report"
 )
 
 // withNames adds more healthy names than the page lists, then one with a busy site and one that is down.

@@ -13,7 +13,7 @@ import (
 
 	"rhid/internal/api/control"
 	"rhid/internal/api/controlhttp"
-	"rhid/internal/api/report"
+	"rhid/internal/report"
 	"rhid/internal/sys/conncount"
 )
 

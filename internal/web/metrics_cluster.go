@@ -3,7 +3,7 @@ package web
 import (
 	"fmt"
 
-	"rhid/internal/api/report"
+	"rhid/internal/report"
 )
 
 // defaultGossipPort is the default of cluster.port.

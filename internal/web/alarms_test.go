@@ -6,7 +6,7 @@ import (
 
 	"rhid/internal/alarm"
 	"rhid/internal/api/control"
-	"rhid/internal/api/report"
+	"rhid/internal/report"
 )
 
 func TestEachAlarmComesWithTheAdviceForItsCause(t *testing.T) {

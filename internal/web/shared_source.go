@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"rhid/internal/api/control"
-	"rhid/internal/api/report"
+	"rhid/internal/report"
 	"rhid/internal/sys/async"
 )
 

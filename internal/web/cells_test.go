@@ -6,7 +6,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"rhid/internal/api/control"
-	"rhid/internal/api/report"
+	"rhid/internal/report"
 	"rhid/services"
 )
 

@@ -23,10 +23,10 @@ import (
 	"rhid/checks"
 	"rhid/cluster"
 	"rhid/internal/api/control"
-	"rhid/internal/api/report"
 	"rhid/internal/config"
 	"rhid/internal/config/model"
 	"rhid/internal/failover/status"
+	"rhid/internal/report"
 	"rhid/services"
 )
 

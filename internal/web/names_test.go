@@ -49,7 +49,7 @@ func TestQueriesNameMetricsThatExist(t *testing.T) {
 	snap.Shadow = &control.Shadow{Services: []control.ShadowService{{Name: "atm"}}}
 	_, ofShadow := scrape(t, staticSource{snap: snap})
 	exist := metricsIn(text + ofShadow)
-	files, err := filepath.Glob("../../../packaging/monitoring/*")
+	files, err := filepath.Glob("../../packaging/monitoring/*")
 	if err != nil || len(files) < 4 {
 		t.Fatal(files, err)
 	}
@@ -64,7 +64,7 @@ func TestQueriesNameMetricsThatExist(t *testing.T) {
 			}
 		}
 	}
-	manual, err := os.ReadFile("../../../docs/reference/metrics.md")
+	manual, err := os.ReadFile("../../docs/reference/metrics.md")
 	if err != nil {
 		t.Fatal(err)
 	}

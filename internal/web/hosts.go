@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"rhid/internal/api/report"
+	"rhid/internal/report"
 )
 
 const (

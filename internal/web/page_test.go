@@ -13,8 +13,8 @@ import (
 	"rhid/checks"
 	"rhid/cluster"
 	"rhid/internal/api/control"
-	"rhid/internal/api/report"
 	"rhid/internal/config/model"
+	"rhid/internal/report"
 	"rhid/internal/sys/conncount"
 	"rhid/services"
 )

@@ -1,5 +1,5 @@
 // Package web serves the status page and the monitoring endpoints over HTTP. It changes no daemon state:
-// responses are derived from snapshots by internal/api/report.
+// responses are derived from snapshots by internal/report.
 //
 // server.routes lists each endpoint's net/http pattern, required role and handler. Handlers take a Snapshot
 // from server.src, which report.Status and report.Explain convert to the types of internal/api/control. To
@@ -20,7 +20,7 @@ import (
 
 	"rhid/internal/api/control"
 	"rhid/internal/api/controlhttp"
-	"rhid/internal/api/report"
+	"rhid/internal/report"
 	"rhid/internal/sys/conncount"
 )
 

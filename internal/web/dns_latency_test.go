@@ -7,9 +7,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/testutil/promlint"
 
-	"rhid/internal/api/report"
 	"rhid/internal/dns/latency"
 	"rhid/internal/dns/policy"
+	"rhid/internal/report"
 )
 
 // withLatency adds a name that prefers latency, a resolver that is closer to sh, and one that is silent.

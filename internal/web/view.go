@@ -9,7 +9,7 @@ import (
 
 	"rhid/internal/alarm"
 	"rhid/internal/api/control"
-	"rhid/internal/api/report"
+	"rhid/internal/report"
 	"rhid/services"
 )
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"rhid/internal/api/control"
-	"rhid/internal/api/report"
+	"rhid/internal/report"
 )
 
 // nameList is the page's section of DNS names.

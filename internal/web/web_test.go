@@ -16,8 +16,8 @@ import (
 	"time"
 
 	"rhid/internal/api/control"
-	"rhid/internal/api/report"
 	"rhid/internal/config/model"
+	"rhid/internal/report"
 )
 
 // source is a fake daemon that has only a phase.

@@ -2,7 +2,7 @@ package web
 
 import (
 	"rhid/internal/api/control"
-	"rhid/internal/api/report"
+	"rhid/internal/report"
 )
 
 // connections exports only this node's counts, so that a sum over the cluster is the total.

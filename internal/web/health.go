@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"time"
 
-	"rhid/internal/api/report"
+	"rhid/internal/report"
 )
 
 // loopTimeout bounds the wait for the event loop, which normally iterates several times a second.

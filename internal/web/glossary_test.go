@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-const manualDir = "../../../docs/"
+const manualDir = "../../docs/"
 
 func readText(t *testing.T, file string) string {
 	t.Helper()

@@ -90,9 +90,9 @@ func wantOnPage(t *testing.T, lang string, v *view, texts ...string) {
 // sources returns the concatenated Go source of the daemon.
 func sources(t *testing.T) string {
 	var out strings.Builder
-	root := os.DirFS("../../..")
+	root := os.DirFS("../..")
 	for _, dir := range []string{"announce", "checks", "cluster", "services", "internal/api/control", "internal/daemon",
-		"internal/failover", "internal/api/report", "internal/api/web"} {
+		"internal/failover", "internal/report", "internal/web"} {
 		err := fs.WalkDir(root, dir, func(path string, _ fs.DirEntry, err error) error {
 			if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
 				return err

@@ -5,10 +5,10 @@ import (
 	"strings"
 
 	"rhid/internal/api/control"
-	"rhid/internal/api/report"
 	"rhid/internal/dns/feed"
 	"rhid/internal/dns/latency"
 	"rhid/internal/dns/policy"
+	"rhid/internal/report"
 )
 
 func (e exposition) dns(snap *report.Snapshot, status *control.DNS) {

@@ -21,7 +21,7 @@ import (
 	"rhid/cluster"
 	"rhid/internal/alarm"
 	"rhid/internal/api/control"
-	"rhid/internal/api/report"
+	"rhid/internal/report"
 	"rhid/internal/sys/logbuffer"
 )
 
