@@ -338,7 +338,7 @@ linters:
         linters: [revive]
         text: file-length-limit
       # Waiting for real routers takes real time: integration tests, the test bench, measuring. The simulator sleeps in virtual time only.
-      - path: (integration_test\.go$|^internal/test/(lab|banklab|e2e|perf|sim)/)
+      - path: (integration_test\.go$|^internal/test/(lab|banklab|hostlab|e2e|perf|sim)/)
         linters: [forbidigo]
         text: time.Sleep
       # Commands and the bench's own command print and exit.

@@ -19,6 +19,7 @@ import (
 
 	"rhid/announce/forward"
 	"rhid/internal/api/control"
+	"rhid/internal/test/hostlab"
 )
 
 const keepConnectionsConf = `
@@ -40,19 +41,19 @@ services:
 func keepConnectionsUnderShippedUnit(t *testing.T, deb string) {
 	router, nodes := startRoutedHosts(t, deb, keepConnectionsConf)
 	old, active := nodes[0], nodes[1]
-	old.until("it has both VIPs", func() bool {
-		return old.ask("(ip route get 10.255.0.1; ip route get fd00:255::1) | grep -c ^local") == "2"
+	old.Until("it has both VIPs", func() bool {
+		return old.Ask("(ip route get 10.255.0.1; ip route get fd00:255::1) | grep -c ^local") == "2"
 	})
-	held := []heldConnection{router.connect(old, "10.255.0.1"), router.connect(old, "fd00:255::1")}
-	old.until("both nodes are up", func() bool { return old.alive() == 2 })
-	old.run("rhid drain node:lb-2 --wait 60s")
-	router.run("ip route replace 10.255.0.1 via 10.0.0.3; ip route replace fd00:255::1 via fd00::3")
+	held := []heldConnection{connectFrom(router, old, "10.255.0.1"), connectFrom(router, old, "fd00:255::1")}
+	old.Until("both nodes are up", func() bool { return old.Alive() == 2 })
+	old.Run("rhid drain node:lb-2 --wait 60s")
+	router.Run("ip route replace 10.255.0.1 via 10.0.0.3; ip route replace fd00:255::1 via fd00::3")
 
 	// Without the marker, ExecStopPost treats a crash as a failure and runs rhid cleanup.
 	const fail = "rm /run/rhid/decided; " + crashAndWait
 	for _, step := range []struct {
 		name          string
-		host          *host
+		host          *hostlab.Host
 		script, inLog string
 	}{
 		{"drain", old, "true", ""},
@@ -63,23 +64,23 @@ func keepConnectionsUnderShippedUnit(t *testing.T, deb string) {
 		{"restart", active, "systemctl restart rhid", ""},
 		{"failure", active, fail, "removing its routes"},
 	} {
-		step.host.run(step.script)
-		step.host.until("the log has "+step.inLog, func() bool { return strings.Contains(step.host.ask("journalctl -o cat"), step.inLog) })
-		active.until("it forwards after the "+step.name, func() bool { return active.forwardsTo(old, len(held)) })
+		step.host.Run(step.script)
+		step.host.Until("the log has "+step.inLog, func() bool { return strings.Contains(step.host.Ask("journalctl -o cat"), step.inLog) })
+		active.Until("it forwards after the "+step.name, func() bool { return forwardsTo(active, old, len(held)) })
 		for _, c := range held {
 			if err := c.exchange(); err != nil {
-				t.Fatalf("after the %s of %s: %v", step.name, step.host.name, err)
+				t.Fatalf("after the %s of %s: %v", step.name, step.host.Name, err)
 			}
 		}
 	}
 	for _, node := range nodes {
-		if denied := node.ask("journalctl -o cat -u rhid | grep -iE 'forward.*not (permitted|supported)|Control process exited'"); denied != "" {
-			t.Errorf("%s logged:\n%s", node.name, denied)
+		if denied := node.Ask("journalctl -o cat -u rhid | grep -iE 'forward.*not (permitted|supported)|Control process exited'"); denied != "" {
+			t.Errorf("%s logged:\n%s", node.Name, denied)
 		}
 	}
 
-	old.run("dpkg -r rhid")
-	left := old.run("ip addr; ip route show table all; nft list tables")
+	old.Run("dpkg -r rhid")
+	left := old.Run("ip addr; ip route show table all; nft list tables")
 	if strings.Contains(left, forward.Device) || strings.Contains(left, "10.255.0.1") || strings.Contains(left, "fd00:255::1") {
 		t.Errorf("removing the package left:\n%s", left)
 	}
@@ -95,27 +96,27 @@ done
 exit 1`
 
 // forwardsTo reports that the host announces the service, and knows of the connections that peer retains.
-func (h *host) forwardsTo(peer *host, count int) bool {
+func forwardsTo(h *hostlab.Host, peer *hostlab.Host, count int) bool {
 	var status control.Status
-	if json.Unmarshal([]byte(h.ask("rhid status -o json 2>/dev/null")), &status) != nil || len(status.Services) == 0 {
+	if json.Unmarshal([]byte(h.Ask("rhid status -o json 2>/dev/null")), &status) != nil || len(status.Services) == 0 {
 		return false
 	}
-	retained := func(c control.Connections) bool { return c.Node == peer.name && c.Retained && c.Count == count }
+	retained := func(c control.Connections) bool { return c.Node == peer.Name && c.Retained && c.Count == count }
 	broken := func(a control.Alarm) bool { return a.Code == control.AlarmForwarding }
-	announced := slices.ContainsFunc(status.Services[0].Holders, func(n control.Holder) bool { return n.Node == h.name })
+	announced := slices.ContainsFunc(status.Services[0].Holders, func(n control.Holder) bool { return n.Node == h.Name })
 	return announced && slices.ContainsFunc(status.Services[0].Connections, retained) && !slices.ContainsFunc(status.Alarms, broken)
 }
 
 type heldConnection struct{ client, server net.Conn }
 
 // connect opens a connection from this host to a VIP on server.
-func (h *host) connect(server *host, vip string) (c heldConnection) {
-	h.t.Helper()
+func connectFrom(h *hostlab.Host, server *hostlab.Host, vip string) (c heldConnection) {
+	h.T.Helper()
 	var listener net.Listener
-	server.inNetwork(func() (err error) { listener, err = net.Listen("tcp", ":0"); return err })
-	h.t.Cleanup(func() { _ = listener.Close() })
+	inNetwork(server, func() (err error) { listener, err = net.Listen("tcp", ":0"); return err })
+	h.T.Cleanup(func() { _ = listener.Close() })
 	address := net.JoinHostPort(vip, fmt.Sprint(listener.Addr().(*net.TCPAddr).Port))
-	h.inNetwork(func() (err error) {
+	inNetwork(h, func() (err error) {
 		if c.client, err = (&net.Dialer{Timeout: time.Minute, KeepAlive: -1}).Dial("tcp", address); err != nil {
 			return err
 		}
@@ -125,7 +126,7 @@ func (h *host) connect(server *host, vip string) (c heldConnection) {
 		// The router's static routes do not follow a restart, so nothing may be sent during one.
 		return c.server.(*net.TCPConn).SetKeepAlive(false)
 	})
-	h.t.Cleanup(func() {
+	h.T.Cleanup(func() {
 		_ = c.client.Close()
 		_ = c.server.Close()
 	})
@@ -147,11 +148,11 @@ func (c heldConnection) exchange() error {
 }
 
 // inNetwork runs open in the host's network namespace, where its sockets then stay.
-func (h *host) inNetwork(open func() error) {
-	h.t.Helper()
-	namespace, err := os.Open(fmt.Sprintf("/proc/%d/ns/net", h.pid))
+func inNetwork(h *hostlab.Host, open func() error) {
+	h.T.Helper()
+	namespace, err := os.Open(fmt.Sprintf("/proc/%d/ns/net", h.Pid))
 	if err != nil {
-		h.t.Fatal(err)
+		h.T.Fatal(err)
 	}
 	defer namespace.Close()
 	done := make(chan error)
@@ -164,6 +165,6 @@ func (h *host) inNetwork(open func() error) {
 		done <- err
 	}()
 	if err := <-done; err != nil {
-		h.t.Fatalf("%s: %v", h.name, err)
+		h.T.Fatalf("%s: %v", h.Name, err)
 	}
 }

@@ -5,6 +5,8 @@ package packaging
 import (
 	"strings"
 	"testing"
+
+	"rhid/internal/test/hostlab"
 )
 
 const dnsConf = `
@@ -29,29 +31,29 @@ dns:
 // dnsUnderShippedUnit shows that the confined server works behind a VIP that checks it, and
 // finds the daemon's socket again after systemd has replaced its directory.
 func dnsUnderShippedUnit(t *testing.T, deb string) {
-	h := startHosts(t, deb, dnsConf, 1)[0]
+	h := hostlab.StartHosts(t, deb, dnsConf, 1)[0]
 	waitForAnswer := func(server, want string) {
 		t.Helper()
-		h.until(server+" answers "+want, func() bool { return h.ask("dig +short +time=1 @"+server+" www.gslb.example") == want })
+		h.Until(server+" answers "+want, func() bool { return h.Ask("dig +short +time=1 @"+server+" www.gslb.example") == want })
 	}
 	const mainPID = "systemctl show --value -p MainPID rhid-dns"
-	pid := h.run("systemctl start rhid-dns; " + mainPID)
+	pid := h.Run("systemctl start rhid-dns; " + mainPID)
 	waitForAnswer("10.255.0.53", "192.0.2.1")
 
 	const onlyBindService = "0000000000000400"
-	got := h.run("stat -c %U /proc/" + pid + "; awk '/^Cap(Eff|Bnd)/ {print $2}' /proc/" + pid + "/status | uniq")
+	got := h.Run("stat -c %U /proc/" + pid + "; awk '/^Cap(Eff|Bnd)/ {print $2}' /proc/" + pid + "/status | uniq")
 	if got != "rhid-dns\n"+onlyBindService {
 		t.Errorf("user and capabilities: %q", got)
 	}
-	if got := h.ask("setpriv --reuid rhid-dns --regid rhid-dns --init-groups rhid status; echo exit $?"); !strings.HasSuffix(got, "exit 3") {
+	if got := h.Ask("setpriv --reuid rhid-dns --regid rhid-dns --init-groups rhid status; echo exit $?"); !strings.HasSuffix(got, "exit 3") {
 		t.Errorf("rhid-dns can use the control socket: %s", got)
 	}
 
-	h.run("systemctl stop rhid; test ! -e /run/rhid")
+	h.Run("systemctl stop rhid; test ! -e /run/rhid")
 	waitForAnswer("10.0.0.1", "192.0.2.1")
-	h.run("sed -i s/192.0.2.1/192.0.2.2/ /etc/rhid/rhid.yaml; systemctl start --no-block rhid")
+	h.Run("sed -i s/192.0.2.1/192.0.2.2/ /etc/rhid/rhid.yaml; systemctl start --no-block rhid")
 	waitForAnswer("10.255.0.53", "192.0.2.2")
-	if got := h.run(mainPID); got != pid {
+	if got := h.Run(mainPID); got != pid {
 		t.Errorf("the server restarted: process %s, was %s", got, pid)
 	}
 }

@@ -9,24 +9,27 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"rhid/internal/test/hostlab"
+	"rhid/internal/test/testfile"
 )
 
 // TestPackageIntake makes the checks that a company makes before it admits a package to its repository.
 func TestPackageIntake(t *testing.T) {
-	dist := buildPackages(t, "package")
-	deb := one(t, filepath.Join(dist, "*.deb"))
-	rpm := one(t, filepath.Join(dist, "*.rpm"))
+	dist := hostlab.BuildPackages(t, "package")
+	deb := testfile.Only(t, filepath.Join(dist, "*.deb"))
+	rpm := testfile.Only(t, filepath.Join(dist, "*.rpm"))
 
 	t.Run("lintian accepts the deb", func(t *testing.T) {
-		t.Log(output(t, "lintian", "--no-cfg", "--allow-root", "--display-info", "--fail-on", "error,warning,info", deb))
+		t.Log(hostlab.Output(t, "lintian", "--no-cfg", "--allow-root", "--display-info", "--fail-on", "error,warning,info", deb))
 	})
 	t.Run("rpmlint accepts the rpm", func(t *testing.T) {
 		// rpmlint unpacks the package with cpio, which would write an absolute path into this machine's root.
-		names := output(t, "sh", "-c", `rpm2cpio "$0" | cpio --list --quiet`, rpm)
+		names := hostlab.Output(t, "sh", "-c", `rpm2cpio "$0" | cpio --list --quiet`, rpm)
 		if absolute := regexp.MustCompile(`(?m)^/.*`).FindString(names); absolute != "" {
 			t.Fatalf("the payload has the absolute path %s", absolute)
 		}
-		t.Log(output(t, "rpmlint", "--strict", "--config", "nfpm/rpmlint.toml", rpm))
+		t.Log(hostlab.Output(t, "rpmlint", "--strict", "--config", "nfpm/rpmlint.toml", rpm))
 	})
 	t.Run("rpm is refused in an empty root", func(t *testing.T) {
 		root := t.TempDir()
@@ -37,7 +40,7 @@ func TestPackageIntake(t *testing.T) {
 	})
 	t.Run("rpm needs only what it requires", func(t *testing.T) { installWithRequirements(t, rpm) })
 	t.Run("rpm marks its documentation", func(t *testing.T) {
-		marked := output(t, "rpm", "-qp", "--docfiles", rpm)
+		marked := hostlab.Output(t, "rpm", "-qp", "--docfiles", rpm)
 		for name := range rpmContents(t, rpm) {
 			isDocumentation := strings.HasPrefix(name, "/usr/share/doc/") || strings.HasPrefix(name, "/usr/share/man/")
 			if strings.Contains(marked, name+"\n") != isDocumentation {
@@ -47,19 +50,11 @@ func TestPackageIntake(t *testing.T) {
 	})
 	t.Run("no key or password is shipped", func(t *testing.T) {
 		root := t.TempDir()
-		output(t, "dpkg-deb", "-x", deb, filepath.Join(root, "deb"))
-		output(t, "rpm", "--root", filepath.Join(root, "rpm"), "--dbpath", "/db", "--install", "--nodeps", "--noscripts", rpm)
-		output(t, "env", "BIN="+filepath.Join(dist, "../bin"), "PREFIX=/archive/usr", "DESTDIR="+root, "./install.sh")
+		hostlab.Output(t, "dpkg-deb", "-x", deb, filepath.Join(root, "deb"))
+		hostlab.Output(t, "rpm", "--root", filepath.Join(root, "rpm"), "--dbpath", "/db", "--install", "--nodeps", "--noscripts", rpm)
+		hostlab.Output(t, "env", "BIN="+filepath.Join(dist, "../bin"), "PREFIX=/archive/usr", "DESTDIR="+root, "./install.sh")
 		checkNoSecrets(t, root, "deb", "rpm/usr", "rpm/etc", "archive")
 	})
-}
-
-// baseRPM builds a package that holds only what rpm requires.
-func baseRPM(t *testing.T, rpm string) string {
-	t.Helper()
-	dir := t.TempDir()
-	output(t, "testdata/base-rpm.sh", rpm, dir)
-	return filepath.Join(dir, "base.rpm")
 }
 
 // installWithRequirements runs all four scripts in a root that has nothing but the package's requirements.
@@ -68,20 +63,20 @@ func installWithRequirements(t *testing.T, rpm string) {
 	// rpm only warns if a script fails after the files have changed, so any output is a failure.
 	rpmInRoot := func(args ...string) {
 		t.Helper()
-		out := output(t, "rpm", append([]string{"--root", root}, args...)...)
+		out := hostlab.Output(t, "rpm", append([]string{"--root", root}, args...)...)
 		if out = regexp.MustCompile(`(?m)^rpm: .*\n`).ReplaceAllString(out, ""); out != "" { // Debian's rpm advises against itself.
 			t.Errorf("rpm %s printed:\n%s", args[0], out)
 		}
 	}
 	// The base comes second, so rpm must find the right order from the requirements.
-	rpmInRoot("--install", rpm, baseRPM(t, rpm))
-	output(t, "chroot", root, "/usr/bin/getent", "passwd", "rhid", "rhid-check", "rhid-dns")
-	output(t, "chroot", root, "/usr/bin/rhid", "config", "check", "/etc/rhid/rhid.yaml.example")
+	rpmInRoot("--install", rpm, hostlab.BaseRPM(t, rpm))
+	hostlab.Output(t, "chroot", root, "/usr/bin/getent", "passwd", "rhid", "rhid-check", "rhid-dns")
+	hostlab.Output(t, "chroot", root, "/usr/bin/rhid", "config", "check", "/etc/rhid/rhid.yaml.example")
 
 	// Only an upgrade from 0.3 makes the script call rm and rmdir.
 	dropIns := filepath.Join(root, "etc/systemd/system/rhid.service.d")
-	output(t, "mkdir", "-p", dropIns)
-	output(t, "ln", "-s", "/usr/lib/rhid/before-253.conf", dropIns)
+	hostlab.Output(t, "mkdir", "-p", dropIns)
+	hostlab.Output(t, "ln", "-s", "/usr/lib/rhid/before-253.conf", dropIns)
 	rpmInRoot("--reinstall", rpm)
 	rpmInRoot("--erase", "rhid")
 	for _, dir := range []string{"etc/systemd/system/rhid.service.d", "usr/lib/rhid", "usr/libexec/rhid", "usr/share/doc/rhid"} {
@@ -99,16 +94,16 @@ func checkNoSecrets(t *testing.T, root string, dirs ...string) {
 	configuration := regexp.MustCompile(`\.(ya?ml|conf|cfg|example)$`)
 	password := regexp.MustCompile(`(?m)^[^#\n]*(\b(password|secret|token): +"?\w.*|\bpassword "?[\w-]+"?;?$)`)
 	secrets := []string{"PRIVATE KEY-----"}
-	for _, name := range filesBelow(t, "..", "lab") {
+	for _, name := range testfile.List(t, "..", "lab") {
 		if secretFile.MatchString(name) {
-			secrets = append(secrets, strings.Fields(text(t, "..", name))...)
+			secrets = append(secrets, strings.Fields(testfile.Read(t, "..", name))...)
 		}
 	}
-	for _, name := range filesBelow(t, root, dirs...) {
+	for _, name := range testfile.List(t, root, dirs...) {
 		if secretFile.MatchString(name) {
 			t.Errorf("%s is shipped", name)
 		}
-		content := text(t, root, name)
+		content := testfile.Read(t, root, name)
 		for _, secret := range secrets {
 			if strings.Contains(content, secret) {
 				t.Errorf("%s contains %q", name, secret)

@@ -10,6 +10,10 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+
+	"rhid/internal/test/doclinks"
+	"rhid/internal/test/hostlab"
+	"rhid/internal/test/testfile"
 )
 
 // TestSignedRelease releases the last commit with a throwaway key and without one, and verifies the files as the manual says.
@@ -24,13 +28,13 @@ func TestSignedRelease(t *testing.T) {
 		t.Error("a release with an unknown key wrote dist/")
 	}
 
-	output(t, "make", append(release, "RHID_SIGNING_KEY="+fingerprint, "RHID_MAINTAINER=Ann O'Nym <ann@example.org>")...)
+	hostlab.Output(t, "make", append(release, "RHID_SIGNING_KEY="+fingerprint, "RHID_MAINTAINER=Ann O'Nym <ann@example.org>")...)
 	signed := filepath.Join(t.TempDir(), "signed")
-	output(t, "cp", "-r", dist, signed)
-	writeFile(t, filepath.Join(signed, "rhid-key.asc"), output(t, "gpg", "--armor", "--export", fingerprint), 0o644)
+	hostlab.Output(t, "cp", "-r", dist, signed)
+	testfile.Write(t, filepath.Join(signed, "rhid-key.asc"), hostlab.Output(t, "gpg", "--armor", "--export", fingerprint), 0o644)
 	verify := "cd $0\n" + textBlock(t, "docs/how-to/installing.md", "gpgv")
-	t.Log(output(t, "sh", "-ec", verify, signed))
-	if got := output(t, "dpkg-deb", "-f", one(t, signed+"/*.deb"), "Maintainer"); got != "Ann O'Nym <ann@example.org>\n" {
+	t.Log(hostlab.Output(t, "sh", "-ec", verify, signed))
+	if got := hostlab.Output(t, "dpkg-deb", "-f", testfile.Only(t, signed+"/*.deb"), "Maintainer"); got != "Ann O'Nym <ann@example.org>\n" {
 		t.Errorf("the maintainer is %s", got)
 	}
 
@@ -40,21 +44,21 @@ func TestSignedRelease(t *testing.T) {
 	} {
 		t.Run("a changed "+pattern+" is refused", func(t *testing.T) {
 			changed := filepath.Join(t.TempDir(), "changed")
-			output(t, "cp", "-r", signed, changed)
-			changeOneByte(t, one(t, filepath.Join(changed, pattern)))
+			hostlab.Output(t, "cp", "-r", signed, changed)
+			changeOneByte(t, testfile.Only(t, filepath.Join(changed, pattern)))
 			wantFailure(t, want, "sh", "-ec", verify, changed)
 		})
 	}
 	t.Run("rpm verifies its package", func(t *testing.T) { checkRPMSignature(t, signed) })
 	t.Run("debsig-verify verifies its package", func(t *testing.T) { checkDebSignature(t, signed, fingerprint) })
 	t.Run("without a key only the signatures differ", func(t *testing.T) {
-		output(t, "make", append(release, "RHID_SIGNING_KEY=", "RHID_MAINTAINER=Ann O'Nym <ann@example.org>")...)
+		hostlab.Output(t, "make", append(release, "RHID_SIGNING_KEY=", "RHID_MAINTAINER=Ann O'Nym <ann@example.org>")...)
 		if _, err := os.Stat(filepath.Join(dist, "SHA256SUMS.asc")); err == nil {
 			t.Error("the signature of the earlier release is left")
 		}
 		compare := "cd $0; sha256sum --check SHA256SUMS; sha256sum *.tar.gz *.json *.txt\n" +
 			"ar p *.deb debian-binary control.tar.gz data.tar.gz | sha256sum; rpm -qp --nosignature --queryformat '%{SHA256HEADER}' *.rpm"
-		if got, want := output(t, "sh", "-ec", compare, dist), output(t, "sh", "-ec", compare, signed); got != want {
+		if got, want := hostlab.Output(t, "sh", "-ec", compare, dist), hostlab.Output(t, "sh", "-ec", compare, signed); got != want {
 			t.Errorf("unsigned:\n%s\nsigned:\n%s", got, want)
 		}
 	})
@@ -64,16 +68,16 @@ func TestSignedRelease(t *testing.T) {
 func newSigningKey(t *testing.T) string {
 	t.Helper()
 	t.Setenv("GNUPGHOME", t.TempDir())
-	output(t, "chmod", "700", os.Getenv("GNUPGHOME"))
-	t.Cleanup(func() { output(t, "gpgconf", "--kill", "all") }) // It ends only the agent of this keyring.
-	output(t, "gpg", "--batch", "--passphrase", "", "--quick-generate-key", "Test <test@example.org>", "rsa3072", "sign", "never")
-	return regexp.MustCompile(`\b[0-9A-F]{40}\b`).FindString(output(t, "gpg", "--list-secret-keys", "--with-colons"))
+	hostlab.Output(t, "chmod", "700", os.Getenv("GNUPGHOME"))
+	t.Cleanup(func() { hostlab.Output(t, "gpgconf", "--kill", "all") }) // It ends only the agent of this keyring.
+	hostlab.Output(t, "gpg", "--batch", "--passphrase", "", "--quick-generate-key", "Test <test@example.org>", "rsa3072", "sign", "never")
+	return regexp.MustCompile(`\b[0-9A-F]{40}\b`).FindString(hostlab.Output(t, "gpg", "--list-secret-keys", "--with-colons"))
 }
 
 // textBlock returns the code block of a page that contains word.
 func textBlock(t *testing.T, page, word string) string {
 	t.Helper()
-	for _, block := range fences.FindAllString(text(t, "..", page), -1) {
+	for _, block := range doclinks.Fences.FindAllString(testfile.Read(t, "..", page), -1) {
 		if strings.Contains(block, word) {
 			return strings.TrimSuffix(strings.TrimPrefix(block, "```text\n"), "```")
 		}
@@ -84,22 +88,22 @@ func textBlock(t *testing.T, page, word string) string {
 
 func changeOneByte(t *testing.T, path string) {
 	t.Helper()
-	content := []byte(text(t, "", path))
+	content := []byte(testfile.Read(t, "", path))
 	content[len(content)/2] ^= 1
-	writeFile(t, path, string(content), 0o644)
+	testfile.Write(t, path, string(content), 0o644)
 }
 
 func checkRPMSignature(t *testing.T, release string) {
 	root := t.TempDir()
 	rpm := filepath.Join(root, "rhid.rpm")
-	output(t, "cp", one(t, release+"/*.rpm"), rpm)
+	hostlab.Output(t, "cp", testfile.Only(t, release+"/*.rpm"), rpm)
 	check := []string{"--root", root, "--checksig", rpm}
 	wantFailure(t, "SIGNATURES NOT OK", "rpm", check...)
-	output(t, "rpm", "--root", root, "--import", filepath.Join(release, "rhid-key.asc"))
-	if got := output(t, "rpm", check...); !strings.Contains(got, "digests signatures OK") {
+	hostlab.Output(t, "rpm", "--root", root, "--import", filepath.Join(release, "rhid-key.asc"))
+	if got := hostlab.Output(t, "rpm", check...); !strings.Contains(got, "digests signatures OK") {
 		t.Errorf("rpm says %s", got)
 	}
-	output(t, "rpm", "--root", root, "--install", "--nodeps", "--noscripts", rpm)
+	hostlab.Output(t, "rpm", "--root", root, "--install", "--nodeps", "--noscripts", rpm)
 	changeOneByte(t, rpm)
 	wantFailure(t, "NOT OK", "rpm", check...)
 }
@@ -114,12 +118,12 @@ func checkDebSignature(t *testing.T, release, fingerprint string) {
 `
 	dir := t.TempDir()
 	deb := filepath.Join(dir, "rhid.deb")
-	output(t, "cp", one(t, release+"/*.deb"), deb)
-	output(t, "install", "-D", "-t", filepath.Join(dir, fingerprint), filepath.Join(release, "rhid-key.gpg"))
-	writeFile(t, filepath.Join(dir, fingerprint, "rhid.pol"), fmt.Sprintf(policy, fingerprint), 0o644)
+	hostlab.Output(t, "cp", testfile.Only(t, release+"/*.deb"), deb)
+	hostlab.Output(t, "install", "-D", "-t", filepath.Join(dir, fingerprint), filepath.Join(release, "rhid-key.gpg"))
+	testfile.Write(t, filepath.Join(dir, fingerprint, "rhid.pol"), fmt.Sprintf(policy, fingerprint), 0o644)
 	check := []string{"--policies-dir", dir, "--keyrings-dir", dir, deb}
-	output(t, "debsig-verify", check...)
-	output(t, "dpkg-deb", "--extract", deb, t.TempDir())
+	hostlab.Output(t, "debsig-verify", check...)
+	hostlab.Output(t, "dpkg-deb", "--extract", deb, t.TempDir())
 	changeOneByte(t, deb)
 	wantFailure(t, "Failed verification", "debsig-verify", check...)
 }
@@ -130,7 +134,7 @@ func TestMakeVuln(t *testing.T) {
 		{id: "GO-2026-4736", module: "github.com/osrg/gobgp/v3"},
 		{id: "GO-2026-5932", module: "golang.org/x/crypto", pkg: "golang.org/x/crypto/openpgp"},
 	}
-	out := output(t, "make", "-C", "..", "vuln", "VULNFLAGS=-db file://"+writeDatabase(t, known))
+	out := hostlab.Output(t, "make", "-C", "..", "vuln", "VULNFLAGS=-db file://"+writeDatabase(t, known))
 	for _, a := range known {
 		if want := a.id + " in " + a.module + ": not affected"; !strings.Contains(out, want) {
 			t.Errorf("no %q in\n%s", want, out)
@@ -161,7 +165,7 @@ func writeDatabase(t *testing.T, advisories []advisory) string {
 		if a.pkg != "" {
 			imports = fmt.Sprintf(`{"path": %q}`, a.pkg)
 		}
-		writeFile(t, filepath.Join(dir, a.id+".json"), fmt.Sprintf(entry, a.id, a.module, imports), 0o644)
+		testfile.Write(t, filepath.Join(dir, a.id+".json"), fmt.Sprintf(entry, a.id, a.module, imports), 0o644)
 	}
 	return dir
 }

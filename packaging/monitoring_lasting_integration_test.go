@@ -103,7 +103,9 @@ func TestRepeatedFailoversAndStallsAlert(t *testing.T) {
 
 // Alertmanager delays a further alert of a group by group_interval, which is 5 minutes by default.
 func TestEveryExampleSendsASecondPageAtOnce(t *testing.T) {
-	for _, file := range []string{"monitoring/alertmanager.yml", productionPage, "../docs/getting-started/production.zh.md"} {
+	for _, file := range []string{
+		"monitoring/alertmanager.yml", "../docs/getting-started/production.md", "../docs/getting-started/production.zh.md",
+	} {
 		example, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)

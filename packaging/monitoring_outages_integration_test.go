@@ -20,6 +20,12 @@ import (
 	"rhid/internal/test/banklab"
 	"rhid/internal/test/lab"
 	"rhid/internal/test/labcluster"
+	"rhid/internal/test/testfile"
+)
+
+const (
+	monitorHost = "monitor"
+	pageWait    = 25 * time.Second // longer than any critical alert needs to reach the pager
 )
 
 // inbox stands for both receivers of the Alertmanager example.
@@ -70,7 +76,7 @@ func startWithInbox(t *testing.T) (*banklab.Network, *inbox) {
 	}
 	routes := regexp.MustCompile(`\w+_configs: .*`).ReplaceAllString(string(example), `webhook_configs: [{url: "http://`+address+`"}]`)
 	network := banklab.StartDeployment(t, banklab.Deployment{Protocol: banklab.BGP, EditFiles: func(dir string) {
-		writeFile(t, filepath.Join(dir, "alertmanager.yml"), routes, 0o644)
+		testfile.Write(t, filepath.Join(dir, "alertmanager.yml"), routes, 0o644)
 	}})
 	listener, err := network.Node(monitorHost).Listen(address)
 	if err != nil {

@@ -16,9 +16,11 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
-)
 
-const testVersion = "1.2.3~test"
+	"rhid/internal/test/doclinks"
+	"rhid/internal/test/hostlab"
+	"rhid/internal/test/testfile"
+)
 
 // common is what both packages hold besides the examples, with its mode.
 func common() map[string]string {
@@ -55,19 +57,19 @@ func common() map[string]string {
 }
 
 func TestPackages(t *testing.T) {
-	dist := buildPackages(t, "packages")
+	dist := hostlab.BuildPackages(t, "packages")
 	architectures := map[string]struct {
 		rpmName string
 		machine elf.Machine
 	}{"amd64": {"x86_64", elf.EM_X86_64}, "arm64": {"aarch64", elf.EM_AARCH64}}
-	deb := one(t, filepath.Join(dist, "*_"+runtime.GOARCH+".deb"))
-	rpm := one(t, filepath.Join(dist, "*."+architectures[runtime.GOARCH].rpmName+".rpm"))
+	deb := testfile.Only(t, filepath.Join(dist, "*_"+runtime.GOARCH+".deb"))
+	rpm := testfile.Only(t, filepath.Join(dist, "*."+architectures[runtime.GOARCH].rpmName+".rpm"))
 
 	for name, arch := range architectures {
 		t.Run("binary is built for "+name, func(t *testing.T) {
-			one(t, filepath.Join(dist, "*."+arch.rpmName+".rpm"))
+			testfile.Only(t, filepath.Join(dist, "*."+arch.rpmName+".rpm"))
 			root := t.TempDir()
-			output(t, "dpkg-deb", "-x", one(t, filepath.Join(dist, "*_"+name+".deb")), root)
+			hostlab.Output(t, "dpkg-deb", "-x", testfile.Only(t, filepath.Join(dist, "*_"+name+".deb")), root)
 			binary, err := elf.Open(filepath.Join(root, "usr/bin/rhid"))
 			if err != nil {
 				t.Fatal(err)
@@ -85,7 +87,7 @@ func TestPackages(t *testing.T) {
 		want["/usr/share/doc/rhid/changelog.gz"] = "-rw-r--r--"
 		want["/usr/share/lintian/overrides/rhid"] = "-rw-r--r--"
 		checkContents(t, debContents(t, deb), want)
-		if got := output(t, "dpkg-deb", "-f", deb, "Package", "Version"); got != "Package: rhid\nVersion: "+testVersion+"\n" {
+		if got := hostlab.Output(t, "dpkg-deb", "-f", deb, "Package", "Version"); got != "Package: rhid\nVersion: "+hostlab.TestVersion+"\n" {
 			t.Errorf("control file says\n%s", got)
 		}
 	})
@@ -96,18 +98,18 @@ func TestPackages(t *testing.T) {
 		want["/usr/share/licenses/rhid/LICENSE"] = "-rw-r--r--"
 		want["/usr/share/licenses/rhid/THIRD_PARTY_NOTICES"] = "-rw-r--r--"
 		checkContents(t, rpmContents(t, rpm), want)
-		if got := output(t, "rpm", "-qp", "--qf", "%{NAME} %{VERSION}", rpm); got != "rhid "+testVersion {
+		if got := hostlab.Output(t, "rpm", "-qp", "--qf", "%{NAME} %{VERSION}", rpm); got != "rhid "+hostlab.TestVersion {
 			t.Errorf("header says %q", got)
 		}
 		for _, s := range []string{"preinstall", "postinstall", "preuninstall", "postuninstall"} {
-			if !strings.Contains(output(t, "rpm", "-qp", "--scripts", rpm), s+" scriptlet") {
+			if !strings.Contains(hostlab.Output(t, "rpm", "-qp", "--scripts", rpm), s+" scriptlet") {
 				t.Errorf("no %s script", s)
 			}
 		}
 	})
 
 	root := t.TempDir()
-	output(t, "dpkg-deb", "-x", deb, root)
+	hostlab.Output(t, "dpkg-deb", "-x", deb, root)
 	t.Run("binary is static and knows its version", func(t *testing.T) {
 		checkStatic(t, filepath.Join(root, "usr/bin/rhid"))
 	})
@@ -120,17 +122,17 @@ func TestPackages(t *testing.T) {
 		}
 	})
 	t.Run("example is a valid configuration", func(t *testing.T) {
-		output(t, filepath.Join(root, "usr/bin/rhid"), "config", "check", filepath.Join(root, "etc/rhid/rhid.yaml.example"))
+		hostlab.Output(t, filepath.Join(root, "usr/bin/rhid"), "config", "check", filepath.Join(root, "etc/rhid/rhid.yaml.example"))
 	})
 	t.Run("links of the manual lead somewhere", func(t *testing.T) {
 		docs := filepath.Join(root, "usr/share/doc/rhid")
-		if broken := brokenLinks(t, docs, filesBelow(t, docs, ".")); broken != nil {
+		if broken := doclinks.Broken(t, docs, testfile.List(t, docs, ".")); broken != nil {
 			t.Errorf("broken: %q", broken)
 		}
 	})
 	t.Run("the whole manual is packaged", func(t *testing.T) {
-		want := append(filesBelow(t, "..", "docs"), releasedPages()...)
-		got := filesBelow(t, filepath.Join(root, "usr/share/doc/rhid"), "docs")
+		want := append(testfile.List(t, "..", "docs"), doclinks.ReleasedPages()...)
+		got := testfile.List(t, filepath.Join(root, "usr/share/doc/rhid"), "docs")
 		if d := cmp.Diff(slices.Sorted(slices.Values(want)), slices.Sorted(slices.Values(got))); d != "" {
 			t.Errorf("(-tree +package):\n%s", d)
 		}
@@ -145,24 +147,6 @@ func TestPackages(t *testing.T) {
 	t.Run("path probes work under the unit", func(t *testing.T) { pathProbesUnderShippedUnit(t, deb) })
 	t.Run("DNS works under its unit", func(t *testing.T) { dnsUnderShippedUnit(t, deb) })
 	t.Run("connections are kept under the unit", func(t *testing.T) { keepConnectionsUnderShippedUnit(t, deb) })
-}
-
-// buildPackages runs what users run, into a directory of the test's own.
-func buildPackages(t *testing.T, target string) (dist string) {
-	t.Helper()
-	dir := t.TempDir()
-	dist = filepath.Join(dir, "dist")
-	if prebuilt := os.Getenv("RHID_PACKAGES"); prebuilt != "" && target == "package" { // scripts/run-tier.sh builds them once.
-		output(t, "cp", "-r", filepath.Join(prebuilt, "bin"), filepath.Join(prebuilt, "dist"), dir)
-		return dist
-	}
-	cmd := exec.Command("make", "--no-print-directory", target,
-		"VERSION=v"+testVersion, "PKG_VERSION="+testVersion, "BIN="+filepath.Join(dir, "bin"), "DIST="+dist)
-	cmd.Dir = ".."
-	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("make %s: %v\n%s", target, err, out)
-	}
-	return dist
 }
 
 // checkContents compares a package's files with those wanted; of the examples and the
@@ -184,7 +168,7 @@ func checkContents(t *testing.T, got, want map[string]string) {
 func debContents(t *testing.T, deb string) map[string]string {
 	t.Helper()
 	got := map[string]string{}
-	for line := range strings.Lines(output(t, "dpkg-deb", "-c", deb)) {
+	for line := range strings.Lines(hostlab.Output(t, "dpkg-deb", "-c", deb)) {
 		f := strings.Fields(line)
 		name := strings.TrimSuffix(strings.TrimPrefix(f[5], "."), "/")
 		if !strings.HasPrefix(f[0], "d") || name == "/etc/rhid" {
@@ -197,7 +181,7 @@ func debContents(t *testing.T, deb string) map[string]string {
 func rpmContents(t *testing.T, rpm string) map[string]string {
 	t.Helper()
 	got := map[string]string{}
-	for line := range strings.Lines(output(t, "rpm", "-qp", "--qf", `[%{FILEMODES:perms} %{FILENAMES}\n]`, rpm)) {
+	for line := range strings.Lines(hostlab.Output(t, "rpm", "-qp", "--qf", `[%{FILEMODES:perms} %{FILENAMES}\n]`, rpm)) {
 		f := strings.Fields(line)
 		if !strings.HasPrefix(f[0], "d") || f[1] == "/etc/rhid" {
 			got[f[1]] = f[0]
@@ -218,7 +202,7 @@ func checkStatic(t *testing.T, bin string) {
 			t.Error("the binary needs a dynamic loader")
 		}
 	}
-	if out := output(t, bin, "version"); !strings.Contains(out, testVersion) {
+	if out := hostlab.Output(t, bin, "version"); !strings.Contains(out, hostlab.TestVersion) {
 		t.Errorf("rhid version says %q", out)
 	}
 }
@@ -234,7 +218,7 @@ func checkNotices(t *testing.T, root string) {
 	for _, module := range info.Deps {
 		want = append(want, module.Path+" "+module.Version)
 	}
-	lines := strings.Split(text(t, root, "usr/share/doc/rhid/THIRD_PARTY_NOTICES"), "\n")
+	lines := strings.Split(testfile.Read(t, root, "usr/share/doc/rhid/THIRD_PARTY_NOTICES"), "\n")
 	for _, title := range want {
 		if !slices.Contains(lines, title) {
 			t.Errorf("no notice for %s", title)
@@ -253,7 +237,7 @@ func checkUnit(t *testing.T, root string) {
 	// verify wants the commands to be there, and takes no other root for them.
 	local := regexp.MustCompile(`/usr/(bin|lib|libexec)/rhid\b`).ReplaceAllString(string(b), root+"$0")
 	copied := filepath.Join(t.TempDir(), "rhid.service")
-	writeFile(t, copied, local, 0o644)
+	testfile.Write(t, copied, local, 0o644)
 	out, err := exec.Command("systemd-analyze", "verify", "--recursive-errors=no", "--man=no", copied).CombinedOutput()
 	if err != nil || len(out) > 0 {
 		t.Errorf("systemd-analyze verify: %v\n%s", err, out)
@@ -264,7 +248,7 @@ func checkUnit(t *testing.T, root string) {
 // throwaway layer over this machine's own root, and looks at each step.
 func installAndPurge(t *testing.T, deb string) {
 	t.Helper()
-	out := output(t, "unshare", "--mount", "testdata/install.sh", deb)
+	out := hostlab.Output(t, "unshare", "--mount", "testdata/install.sh", deb)
 	for _, want := range []string{
 		"user: rhid /var/lib/rhid /usr/sbin/nologin",
 		"config: root:rhid 750",
@@ -283,7 +267,7 @@ func installAndPurge(t *testing.T, deb string) {
 // installRPM checks that rpm's record of the files agrees with what the scripts make of them.
 func installRPM(t *testing.T, rpm string) {
 	t.Helper()
-	out := output(t, "unshare", "--mount", "testdata/install.sh", rpm)
+	out := hostlab.Output(t, "unshare", "--mount", "testdata/install.sh", rpm)
 	for _, tool := range []string{"useradd", "sysusers"} {
 		for _, want := range []string{"verified", "restored to root:rhid 750", "user in group rhid"} {
 			if !strings.Contains(out, tool+": "+want+"\n") {
@@ -291,23 +275,4 @@ func installRPM(t *testing.T, rpm string) {
 			}
 		}
 	}
-}
-
-func output(t *testing.T, name string, args ...string) string {
-	t.Helper()
-	out, err := exec.Command(name, args...).CombinedOutput()
-	if err != nil {
-		t.Fatalf("%s %s: %v\n%s", name, strings.Join(args, " "), err, out)
-	}
-	return string(out)
-}
-
-// one returns the only match.
-func one(t *testing.T, pattern string) string {
-	t.Helper()
-	m, err := filepath.Glob(pattern)
-	if err != nil || len(m) != 1 {
-		t.Fatalf("want one file %s, got %v (%v)", pattern, m, err)
-	}
-	return m[0]
 }

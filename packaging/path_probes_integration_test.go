@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"rhid/internal/api/control"
+	"rhid/internal/test/hostlab"
 )
 
 const pathProbesConf = `
@@ -31,9 +32,9 @@ services:
 // shows the standby's probes apart from those that return to the active node.
 func pathProbesUnderShippedUnit(t *testing.T, deb string) {
 	_, nodes := startRoutedHosts(t, deb, pathProbesConf)
-	nodes[0].until("both sites reach both VIPs at lb-2", func() bool {
+	nodes[0].Until("both sites reach both VIPs at lb-2", func() bool {
 		var status control.Status
-		if json.Unmarshal([]byte(nodes[0].ask("rhid status -o json 2>/dev/null")), &status) != nil || len(status.Services) == 0 {
+		if json.Unmarshal([]byte(nodes[0].Ask("rhid status -o json 2>/dev/null")), &status) != nil || len(status.Services) == 0 {
 			return false
 		}
 		missed := func(p control.Path) bool {
@@ -45,19 +46,19 @@ func pathProbesUnderShippedUnit(t *testing.T, deb string) {
 }
 
 // startRoutedHosts starts lb-2 and lb-3 behind a router, whose static routes lead both VIPs to lb-2.
-func startRoutedHosts(t *testing.T, deb, conf string) (router *host, nodes []*host) {
+func startRoutedHosts(t *testing.T, deb, conf string) (router *hostlab.Host, nodes []*hostlab.Host) {
 	t.Helper()
-	hosts := startHosts(t, deb, conf, 3)
+	hosts := hostlab.StartHosts(t, deb, conf, 3)
 	router = hosts[0]
 	nodes = hosts[1:]
-	router.run(`systemctl stop rhid
+	router.Run(`systemctl stop rhid
 		sysctl -w net.ipv4.ip_forward=1 net.ipv6.conf.all.forwarding=1
 		ip addr add fd00::1/64 dev sw nodad
 		ip route add 10.255.0.1 via 10.0.0.2
 		ip route add fd00:255::1 via fd00::2`)
 	for i, node := range nodes {
-		node.run(fmt.Sprintf("ip addr add fd00::%d/64 dev eth0 nodad", i+2))
-		node.run("ip route add default via 10.0.0.1; ip route add default via fd00::1")
+		node.Run(fmt.Sprintf("ip addr add fd00::%d/64 dev eth0 nodad", i+2))
+		node.Run("ip route add default via 10.0.0.1; ip route add default via fd00::1")
 	}
 	return router, nodes
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"rhid/internal/cli"
+	"rhid/internal/test/testfile"
 )
 
 const pushedConfig = `
@@ -40,15 +41,15 @@ func newPushDesk(t *testing.T, config, files string) *pushDesk {
 	t.Helper()
 	d := &pushDesk{t: t, dir: t.TempDir(), bin: t.TempDir(), sent: t.TempDir()}
 	for file := range strings.FieldsSeq(files) {
-		writeFile(t, filepath.Join(d.dir, strings.TrimPrefix(file, "!")), file, 0o644)
+		testfile.Write(t, filepath.Join(d.dir, strings.TrimPrefix(file, "!")), file, 0o644)
 	}
-	writeFile(t, filepath.Join(d.bin, "rhid.yaml"), config, 0o644)
+	testfile.Write(t, filepath.Join(d.bin, "rhid.yaml"), config, 0o644)
 	for _, command := range []string{"show", "nodes"} {
 		var out bytes.Buffer
 		if status := cli.Run(cli.Build{}, []string{"config", command, filepath.Join(d.bin, "rhid.yaml")}, &out, &out); status != 0 {
 			t.Fatalf("rhid config %s: %s", command, &out)
 		}
-		writeFile(t, filepath.Join(d.bin, command+".txt"), out.String(), 0o644)
+		testfile.Write(t, filepath.Join(d.bin, command+".txt"), out.String(), 0o644)
 	}
 	const validate = `for file; do :; done; ! grep -q '^!' "$file"`
 	for name, script := range map[string]string{
@@ -57,7 +58,7 @@ func newPushDesk(t *testing.T, config, files string) *pushDesk {
 		"haproxy": validate,
 		"ssh":     `shift $(($# - 2)); cat >"$SENT/$1"; [ "$1" != "$DOWN" ]`,
 	} {
-		writeFile(t, filepath.Join(d.bin, name), "#!/bin/sh\n"+script+"\n", 0o755)
+		testfile.Write(t, filepath.Join(d.bin, name), "#!/bin/sh\n"+script+"\n", 0o755)
 	}
 	return d
 }
@@ -151,7 +152,7 @@ func TestPushFilesGoesOnPastAHostThatIsDown(t *testing.T) {
 func TestPushFilesTellsTheNamedMonitorOfIPv6Nodes(t *testing.T) {
 	toIPv6 := strings.NewReplacer("10.1.0.", "fd00:1::", "10.2.0.", "fd00:2::")
 	d := newPushDesk(t, toIPv6.Replace(pushedConfig), "nftables.conf haproxy.cfg")
-	writeFile(t, filepath.Join(d.dir, "monitor-host"), "ops@prom\n", 0o644)
+	testfile.Write(t, filepath.Join(d.dir, "monitor-host"), "ops@prom\n", 0o644)
 	if out, status := d.run("rhid-push-files", ""); status != 0 {
 		t.Fatalf("exit status %d:\n%s", status, out)
 	}
@@ -167,7 +168,7 @@ func TestPastedPushFilesStillWorks(t *testing.T) {
 	}
 	d := newPushDesk(t, pushedConfig, "nftables.conf haproxy.cfg")
 	script := filepath.Join(d.dir, "push-files")
-	writeFile(t, script, strings.Replace(string(pasted), "cd /root\n", "", 1), 0o755)
+	testfile.Write(t, script, strings.Replace(string(pasted), "cd /root\n", "", 1), 0o755)
 	if out, status := d.run(script, ""); status != 0 || d.contacted() != "b1 b2 monitor s1" {
 		t.Fatalf("exit status %d after contacting %q:\n%s", status, d.contacted(), out)
 	}

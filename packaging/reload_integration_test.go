@@ -5,6 +5,9 @@ package packaging
 import (
 	"strings"
 	"testing"
+
+	"rhid/internal/test/hostlab"
+	"rhid/internal/test/testfile"
 )
 
 const oneNodeConf = `
@@ -17,36 +20,36 @@ services:
 `
 
 func reloadUnderShippedUnit(t *testing.T, deb string) {
-	h := startHosts(t, deb, oneNodeConf, 1)[0]
+	h := hostlab.StartHosts(t, deb, oneNodeConf, 1)[0]
 	reloads := func(conf string) {
 		t.Helper()
-		writeFile(t, h.file("/etc/rhid/rhid.yaml"), conf+"no_such_key: 1\n", 0o644)
-		if out, err := h.command("systemctl reload rhid").CombinedOutput(); err == nil {
+		testfile.Write(t, h.File("/etc/rhid/rhid.yaml"), conf+"no_such_key: 1\n", 0o644)
+		if out, err := h.Command("systemctl reload rhid").CombinedOutput(); err == nil {
 			t.Errorf("systemctl reload succeeds with an unknown key: %s", out)
 		}
-		writeFile(t, h.file("/etc/rhid/rhid.yaml"), strings.Replace(conf, "10.255.0.1/", "10.255.0.2/", 1), 0o644)
-		h.run("systemctl is-active rhid; systemctl reload rhid")
-		h.until("the new VIP is announced", func() bool { return strings.Contains(h.ask("ip route"), "10.255.0.2 ") })
+		testfile.Write(t, h.File("/etc/rhid/rhid.yaml"), strings.Replace(conf, "10.255.0.1/", "10.255.0.2/", 1), 0o644)
+		h.Run("systemctl is-active rhid; systemctl reload rhid")
+		h.Until("the new VIP is announced", func() bool { return strings.Contains(h.Ask("ip route"), "10.255.0.2 ") })
 	}
-	h.run("systemctl start rhid")
+	h.Run("systemctl start rhid")
 	reloads(oneNodeConf)
 
 	conf := oneNodeConf + "control: {socket: /run/rhid/control.sock}\n"
-	writeFile(t, h.file("/etc/rhid/rhid.yaml"), conf, 0o644)
-	h.run("systemctl restart rhid")
-	writeFile(t, h.file("/etc/rhid/rhid.yaml"), strings.Replace(conf, "10.255.0.1/", "10.255.0.3/", 1), 0o644)
-	h.run("systemctl reload rhid")
-	h.until("the signal reloads with another socket", func() bool { return strings.Contains(h.ask("ip route"), "10.255.0.3 ") })
+	testfile.Write(t, h.File("/etc/rhid/rhid.yaml"), conf, 0o644)
+	h.Run("systemctl restart rhid")
+	testfile.Write(t, h.File("/etc/rhid/rhid.yaml"), strings.Replace(conf, "10.255.0.1/", "10.255.0.3/", 1), 0o644)
+	h.Run("systemctl reload rhid")
+	h.Until("the signal reloads with another socket", func() bool { return strings.Contains(h.Ask("ip route"), "10.255.0.3 ") })
 
 	// The manual's drop-in for another socket.
-	_, dropin, found := strings.Cut(text(t, "..", "docs/how-to/operations.md"), "[Service]\nExecReload=\n")
+	_, dropin, found := strings.Cut(testfile.Read(t, "..", "docs/how-to/operations.md"), "[Service]\nExecReload=\n")
 	if !found {
 		t.Fatal("the manual has no drop-in for ExecReload")
 	}
 	dropin, _, _ = strings.Cut(dropin, "```")
-	h.run("mkdir /etc/systemd/system/rhid.service.d")
-	writeFile(t, h.file("/etc/systemd/system/rhid.service.d/override.conf"), "[Service]\nExecReload=\n"+dropin, 0o644)
-	writeFile(t, h.file("/etc/rhid/rhid.yaml"), conf, 0o644)
-	h.run("systemctl daemon-reload; systemctl restart rhid")
+	h.Run("mkdir /etc/systemd/system/rhid.service.d")
+	testfile.Write(t, h.File("/etc/systemd/system/rhid.service.d/override.conf"), "[Service]\nExecReload=\n"+dropin, 0o644)
+	testfile.Write(t, h.File("/etc/rhid/rhid.yaml"), conf, 0o644)
+	h.Run("systemctl daemon-reload; systemctl restart rhid")
 	reloads(conf)
 }

@@ -10,7 +10,9 @@ import (
 	"testing"
 	"time"
 
+	"rhid/internal/test/hostlab"
 	"rhid/internal/test/lab"
+	"rhid/internal/test/testfile"
 )
 
 // TestInstallFromClone installs the last commit from a file:// clone, deletes the clone, and
@@ -19,25 +21,25 @@ import (
 func TestInstallFromClone(t *testing.T) {
 	clone, commit := cloneLastCommit(t)
 	staged := t.TempDir()
-	output(t, "make", "-C", clone, "install", "DESTDIR="+staged)
+	hostlab.Output(t, "make", "-C", clone, "install", "DESTDIR="+staged)
 	if err := os.RemoveAll(clone); err != nil {
 		t.Fatal(err)
 	}
 
 	prefix := filepath.Join(staged, "usr/local")
 	checkVersion(t, filepath.Join(prefix, "bin/rhid"), commit)
-	for _, file := range filesBelow(t, prefix, "lib", "libexec") {
-		if path := regexp.MustCompile(`/usr/(bin|lib|libexec|share/doc)/rhid`).FindString(text(t, prefix, file)); path != "" {
+	for _, file := range testfile.List(t, prefix, "lib", "libexec") {
+		if path := regexp.MustCompile(`/usr/(bin|lib|libexec|share/doc)/rhid`).FindString(testfile.Read(t, prefix, file)); path != "" {
 			t.Errorf("%s refers to %s, outside the prefix", file, path)
 		}
 	}
 
-	l := lab.Start(t, "testdata/start/start.clab.yml", lab.Options{Binds: map[string]string{"/root/staged": prefix}})
+	l := lab.Start(t, hostlab.Testdata(t, "start/start.clab.yml"), lab.Options{Binds: map[string]string{"/root/staged": prefix}})
 	node := l.Node("lb-bj-1")
 	node.Must("cp", "-r", "/root/staged/.", "/usr/local")
 	node.Must("/usr/local/lib/rhid/setup")
-	r := &reader{t: t, lab: l, prefix: "/usr/local", rhid: map[string]*lab.Proc{}}
-	r.console(`lb-bj-1# /usr/local/bin/rhid init --node lb-bj-1=10.1.0.11 --router 10.1.0.1 --router-asn 65000 \
+	r := &hostlab.Reader{T: t, Lab: l, Prefix: "/usr/local", Rhid: map[string]*lab.Proc{}}
+	r.Console(`lb-bj-1# /usr/local/bin/rhid init --node lb-bj-1=10.1.0.11 --router 10.1.0.1 --router-asn 65000 \
   --asn 65010 --vip 10.255.0.10 --port 8080 >/dev/null
 lb-bj-1# install -o rhid -m 600 rhid.yaml bgp.password /etc/rhid
 lb-bj-1# install -o rhid -m 600 gossip.keys /var/lib/rhid
@@ -57,13 +59,13 @@ func TestGoInstall(t *testing.T) {
 	clone, commit := cloneLastCommit(t)
 	gobin := t.TempDir()
 	// No linker flags. -buildvcs=auto is Go's default; the other settings share the build cache with make.
-	output(t, "env", "GOBIN="+gobin, "CGO_ENABLED=0", "go", "install", "-C", clone, "-trimpath", "-buildvcs=auto", "./cmd/rhid")
+	hostlab.Output(t, "env", "GOBIN="+gobin, "CGO_ENABLED=0", "go", "install", "-C", clone, "-trimpath", "-buildvcs=auto", "./cmd/rhid")
 	if err := os.RemoveAll(clone); err != nil {
 		t.Fatal(err)
 	}
 	checkVersion(t, filepath.Join(gobin, "rhid"), commit)
 
-	l := lab.Start(t, "testdata/start/start.clab.yml", lab.Options{Binds: map[string]string{"/root/gobin": gobin}})
+	l := lab.Start(t, hostlab.Testdata(t, "start/start.clab.yml"), lab.Options{Binds: map[string]string{"/root/gobin": gobin}})
 	node, router := l.Node("lb-bj-1"), l.Node("tor-bj")
 	node.Must("sh", "-ec", `cd /root
 gobin/rhid init --node lb-bj-1=10.1.0.11 --router 10.1.0.1 --router-asn 65000 --asn 65010 --vip 10.255.0.10 --port 8080
@@ -91,14 +93,14 @@ func cloneLastCommit(t *testing.T) (dir, commit string) {
 		t.Fatal(err)
 	}
 	dir = t.TempDir()
-	output(t, "git", "clone", "--quiet", "--depth=1", "file://"+checkout, dir)
-	return dir, output(t, "git", "-C", dir, "rev-parse", "HEAD")[:12]
+	hostlab.Output(t, "git", "clone", "--quiet", "--depth=1", "file://"+checkout, dir)
+	return dir, hostlab.Output(t, "git", "-C", dir, "rev-parse", "HEAD")[:12]
 }
 
 func checkVersion(t *testing.T, binary, commit string) {
 	t.Helper()
 	want := regexp.MustCompile(`^rhid v?\d+\.\d+\.\d+\S* \(commit ` + commit + `, built \d{4}-`)
-	got := output(t, binary, "--version")
+	got := hostlab.Output(t, binary, "--version")
 	if !want.MatchString(got) {
 		t.Errorf("%s --version prints %q, want %s", binary, got, want)
 	}

@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"rhid/internal/test/testfile"
 )
 
 // TestStopPost runs the unit's ExecStopPost script with each SERVICE_RESULT.
@@ -43,9 +45,9 @@ func TestStopPost(t *testing.T) {
 			dir := t.TempDir()
 			trace := filepath.Join(dir, "trace")
 			rhid := filepath.Join(dir, "rhid")
-			writeFile(t, rhid, "#!/bin/sh\necho \"$@\" >"+trace+"\n", 0o755)
+			testfile.Write(t, rhid, "#!/bin/sh\necho \"$@\" >"+trace+"\n", 0o755)
 			if tt.decided {
-				writeFile(t, filepath.Join(dir, "decided"), "", 0o644)
+				testfile.Write(t, filepath.Join(dir, "decided"), "", 0o644)
 			}
 			cmd := exec.Command("systemd/stop-post")
 			cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "RHID=" + rhid, "RUNTIME_DIRECTORY=" + dir}
@@ -77,7 +79,7 @@ func TestStopPost(t *testing.T) {
 func TestStopPostAfterShadow(t *testing.T) {
 	dir := t.TempDir()
 	marker := filepath.Join(dir, "shadow")
-	writeFile(t, marker, "", 0o600)
+	testfile.Write(t, marker, "", 0o600)
 	cmd := exec.Command("systemd/stop-post")
 	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "RHID=/bin/false", "RUNTIME_DIRECTORY=" + dir, "SERVICE_RESULT=watchdog"}
 	if out, err := cmd.CombinedOutput(); err != nil {
@@ -85,12 +87,5 @@ func TestStopPostAfterShadow(t *testing.T) {
 	}
 	if _, err := os.Stat(marker); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("the marker would keep a later live run from being cleaned up (%v)", err)
-	}
-}
-
-func writeFile(t *testing.T, name, content string, mode os.FileMode) {
-	t.Helper()
-	if err := os.WriteFile(name, []byte(content), mode); err != nil {
-		t.Fatal(err)
 	}
 }

@@ -7,7 +7,9 @@ import (
 	"strings"
 	"testing"
 
+	"rhid/internal/test/hostlab"
 	"rhid/internal/test/lab"
+	"rhid/internal/test/testfile"
 )
 
 const upgradeConfig = `
@@ -23,31 +25,31 @@ func TestDebUpgradesRunningRelease(t *testing.T) {
 
 // testDebUpgrade installs this tree's .deb over that of a release, while its daemon announces a VIP.
 func testDebUpgrade(t *testing.T, commit string) {
-	deb := one(t, filepath.Join(buildPackages(t, "package"), "*.deb"))
-	h := startHosts(t, buildReleasedDeb(t, commit), upgradeConfig, 1)[0]
-	property := func(name string) string { return h.run("systemctl show --value rhid --property " + name) }
+	deb := testfile.Only(t, filepath.Join(hostlab.BuildPackages(t, "package"), "*.deb"))
+	h := hostlab.StartHosts(t, hostlab.BuildReleasedDeb(t, commit), upgradeConfig, 1)[0]
+	property := func(name string) string { return h.Run("systemctl show --value rhid --property " + name) }
 	routes := func() string {
-		return h.run("ip -o address show to 10.255.0.1/32; ip route show table all 10.255.0.1/32")
+		return h.Run("ip -o address show to 10.255.0.1/32; ip route show table all 10.255.0.1/32")
 	}
 	start := func() {
 		t.Helper()
-		h.run("systemctl start rhid")
-		h.until("the VIP is announced", func() bool { return routes() != "" })
+		h.Run("systemctl start rhid")
+		h.Until("the VIP is announced", func() bool { return routes() != "" })
 	}
 	start()
 	released := property("MainPID")
 	announced := routes()
-	t.Log("before the upgrade: " + h.run("rhid version"))
+	t.Log("before the upgrade: " + h.Run("rhid version"))
 
-	output(t, "cp", deb, h.file("/root/new.deb"))
-	h.run("dpkg -i /root/new.deb; dpkg --verify rhid")
+	hostlab.Output(t, "cp", deb, h.File("/root/new.deb"))
+	h.Run("dpkg -i /root/new.deb; dpkg --verify rhid")
 	if pid := property("MainPID"); pid != released || routes() != announced {
 		t.Fatalf("the upgrade disturbed the daemon: process %s is now %s, and the routes are\n%s", released, pid, routes())
 	}
 	if got := property("ExecStopPost"); !strings.Contains(got, "path=/usr/libexec/rhid/stop-post ") {
 		t.Errorf("ExecStopPost is %s", got)
 	}
-	if left := h.run("find /usr/share/doc/rhid -name '*.keys' -o -name '*.pw'"); left != "" {
+	if left := h.Run("find /usr/share/doc/rhid -name '*.keys' -o -name '*.pw'"); left != "" {
 		t.Errorf("the upgrade left secrets:\n%s", left)
 	}
 
@@ -55,17 +57,17 @@ func testDebUpgrade(t *testing.T, commit string) {
 	// stop-post must not leave them to a restart. Restart=no keeps the next process from hiding the result.
 	crash := func(dropIn string) string {
 		t.Helper()
-		h.run("mkdir -p /etc/systemd/system/rhid.service.d")
-		writeFile(t, h.file("/etc/systemd/system/rhid.service.d/test.conf"), "[Service]\nRestart=no\n"+dropIn, 0o644)
-		h.run("systemctl daemon-reload; rm /run/rhid/decided; kill -KILL " + property("MainPID"))
-		h.until("the unit has failed", func() bool { return property("ActiveState") == "failed" })
+		h.Run("mkdir -p /etc/systemd/system/rhid.service.d")
+		testfile.Write(t, h.File("/etc/systemd/system/rhid.service.d/test.conf"), "[Service]\nRestart=no\n"+dropIn, 0o644)
+		h.Run("systemctl daemon-reload; rm /run/rhid/decided; kill -KILL " + property("MainPID"))
+		h.Until("the unit has failed", func() bool { return property("ActiveState") == "failed" })
 		return routes()
 	}
 	if left := crash(""); left != "" {
 		t.Errorf("a crash of the released daemon left\n%s", left)
 	}
 	start()
-	if version := h.run("/proc/" + property("MainPID") + "/exe version"); !strings.Contains(version, testVersion) {
+	if version := h.Run("/proc/" + property("MainPID") + "/exe version"); !strings.Contains(version, hostlab.TestVersion) {
 		t.Errorf("after a restart the daemon is %s", version)
 	}
 	if left := crash(""); left != "" {
@@ -79,15 +81,4 @@ func testDebUpgrade(t *testing.T, commit string) {
 	if crash("ExecStopPost=\n") == "" {
 		t.Error("the routes disappear without stop-post too, so this test shows nothing")
 	}
-}
-
-// buildReleasedDeb builds the .deb of a released commit with that commit's own Makefile.
-func buildReleasedDeb(t *testing.T, commit string) string {
-	t.Helper()
-	source := t.TempDir()
-	archive := filepath.Join(t.TempDir(), "source.tar")
-	output(t, "git", "-C", "..", "archive", "--output", archive, commit)
-	output(t, "tar", "-xf", archive, "-C", source)
-	output(t, "make", "-C", source, "package", "BIN=bin", "DIST=dist")
-	return one(t, filepath.Join(source, "dist/*.deb"))
 }

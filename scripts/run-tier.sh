@@ -23,7 +23,9 @@ shift
 all=$(find . -name '*_integration_test.go' -not -path './bin/*' | sort)
 of() { grep -E "_($1)_integration_test\.go\$" <<<"$all" || true; }
 side_by_side() { grep -vE '_(alone|week|compat|release|measure)_integration_test\.go$' <<<"$all"; }
-routing_packages='^\./(announce|internal/test/(lab|e2e/(bfd|migration|routed|scenarios|wan)))/'
+routing_packages='^\./(announce|internal/test/(lab|e2e/(announcing|bfd|bgp|migration|ospf|routed|routertext|wan)))/'
+# The tests of these install the package.
+installing_packages='^\./(packaging|internal/test/e2e/(deployment|manual|proxy|rollout))(/|$)'
 names() { xargs -r grep -ohE '^func Test[A-Z][A-Za-z0-9_]*\(t ' | sed -E 's/^func (.*)\(t /\1/' | sort -u; }
 
 # select_files FILES sets tests and pkgs. Tests are selected by name, so another tier must not have the same.
@@ -44,8 +46,8 @@ smoke | core)
 	pkgs=$(awk '{print $2}' <<<"$listed" | sort -u)
 	;;
 routing) select_files "$(side_by_side | grep -E "$routing_packages")" ;;
-package) select_files "$(side_by_side | grep '^\./packaging/')" ;;
-clients) select_files "$(side_by_side | grep -vE "$routing_packages|^\./packaging/")" ;;
+package) select_files "$(side_by_side | grep -E "$installing_packages")" ;;
+clients) select_files "$(side_by_side | grep -vE "$routing_packages|$installing_packages")" ;;
 alone-routing) select_files "$(of alone | grep -E "$routing_packages")" ;;
 alone-clients) select_files "$(of alone | grep -vE "$routing_packages")" ;;
 week | compat | release) select_files "$(of "$tier")" ;;
@@ -75,10 +77,10 @@ if [ "$tier" = release ] && [ -z "${RHID_MYSQLD:-}" ] && command -v micromamba >
 	export RHID_MYSQLD=$PWD/bin/mysql8/bin/mysqld
 	[ -x "$RHID_MYSQLD" ] || micromamba create -qy -p "$PWD/bin/mysql8" -c conda-forge 'mysql-server=8.*'
 fi
-if [[ " ${pkgs[*]} " == *' ./packaging '* ]]; then # its tests find the builds in the cache
+if printf '%s\n' "${pkgs[@]}" | grep -E "$installing_packages" >/dev/null; then # Their tests find the builds in the cache
 	export RHID_PACKAGES=$PWD/bin/prebuilt
 	rm -rf "$RHID_PACKAGES/dist"
-	version=$(sed -n 's/.*testVersion *= "\(.*\)".*/\1/p' packaging/*_test.go)
+	version=$(sed -n 's/.*TestVersion *= "\(.*\)".*/\1/p' internal/test/hostlab/packages.go)
 	build=("${MAKE:-make}" --no-print-directory "VERSION=v$version" "PKG_VERSION=$version" BIN=bin/prebuilt/bin)
 	"${build[@]}" package DIST=bin/prebuilt/dist >/dev/null
 	! grep -qx TestPackages <<<"$tests" || "${build[@]}" packages DIST=bin/prebuilt/all >/dev/null

@@ -8,7 +8,7 @@ import (
 
 // TestRouterTexts records the files of `rhid init` and the texts of `rhid config router` for each deployment in
 // testdata/routers. This tree must print a text from the same file and flags. The text may differ, so whether it works
-// is left to TestTextsWorkWithTheRelease in the scenarios package.
+// is left to TestTextsWorkWithTheRelease in the package e2e/routertext.
 func TestRouterTexts(t *testing.T) {
 	t.Parallel()
 	forEachRelease(t, "routers", func(t *testing.T, dir string) {

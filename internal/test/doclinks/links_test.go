@@ -1,0 +1,104 @@
+package doclinks
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"rhid/internal/test/testfile"
+)
+
+// sourceFiles lists the source tree without build output and hidden files. It does not need git.
+func sourceFiles(t *testing.T) []string {
+	t.Helper()
+	entries, err := os.ReadDir(testfile.Root(t))
+	if err != nil {
+		t.Fatal(err)
+	}
+	var names []string
+	for _, e := range entries {
+		if name := e.Name(); name != "bin" && name != "dist" && !strings.HasPrefix(name, ".") {
+			names = append(names, name)
+		}
+	}
+	return testfile.List(t, testfile.Root(t), names...)
+}
+
+func TestMarkdownLinksResolve(t *testing.T) {
+	for _, broken := range Broken(t, testfile.Root(t), sourceFiles(t)) {
+		t.Error("broken link in", broken)
+	}
+}
+
+func TestReleasedPathsPointToTheirPages(t *testing.T) {
+	installed := t.TempDir()
+	files := sourceFiles(t)
+	if err := os.Mkdir(filepath.Join(installed, "docs"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	if out, err := exec.Command(testfile.Root(t)+"/packaging/moved-pages.sh", filepath.Join(installed, "docs")).CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	for _, old := range ReleasedPages() {
+		targets := linkTargets(t, installed, old)
+		if len(targets) != 1 || !slices.Contains(files, targets[0]) || filepath.Base(targets[0]) != filepath.Base(old) {
+			t.Errorf("%s links to %q, want only its new location", old, targets)
+		}
+	}
+}
+
+// Messages, comments, units and alert rules name pages by their path in the tree.
+func TestMentionedPagesExist(t *testing.T) {
+	mention := regexp.MustCompile(`docs/[\w./-]+\.(md|yaml|txt|png|svg)\b(#[\w-]+)?`)
+	files := sourceFiles(t)
+	valid := validTargets(t, testfile.Root(t), files)
+	mentions := 0
+	for _, name := range files {
+		for _, page := range mention.FindAllString(testfile.Read(t, testfile.Root(t), name), -1) {
+			mentions++
+			if !valid[page] && !slices.Contains(ReleasedPages(), page) {
+				t.Errorf("%s mentions %s, which does not exist", name, page)
+			}
+		}
+	}
+	if mentions == 0 {
+		t.Error("found no mention of a page")
+	}
+}
+
+func TestIndexListsEveryPageOnce(t *testing.T) {
+	const index = "docs/README.md"
+	listed := map[string]int{}
+	for _, target := range linkTargets(t, testfile.Root(t), index) {
+		listed[target]++
+	}
+	for _, page := range testfile.List(t, testfile.Root(t), "docs") {
+		isImage := strings.HasSuffix(page, ".png") || strings.HasSuffix(page, ".svg")
+		if page != index && !isImage && listed[page] != 1 {
+			t.Errorf("%s lists %s %d times, want once", index, page, listed[page])
+		}
+	}
+}
+
+// TestTranslationsAgree checks that both languages have the same commands, files, output and alarms.
+func TestTranslationsAgree(t *testing.T) {
+	examples := regexp.MustCompile("(?ms)^```(?:console|yaml|\\w+ fragment)\n.*?\n```")
+	alarms := regexp.MustCompile("(?m)^\\| `[^|]+\\| (?:critical|warning|info) ")
+	for page, untranslated := range map[string]*regexp.Regexp{
+		"README": examples, "docs/getting-started/start": examples, "docs/getting-started/production": examples,
+		"docs/getting-started/how-it-works": examples, "docs/getting-started/two-data-centres": examples,
+		"docs/reference/alarms": alarms,
+	} {
+		english := untranslated.FindAllString(testfile.Read(t, testfile.Root(t), page+".md"), -1)
+		chinese := untranslated.FindAllString(testfile.Read(t, testfile.Root(t), page+".zh.md"), -1)
+		if diff := cmp.Diff(english, chinese); diff != "" || len(english) == 0 {
+			t.Errorf("%s (-English +Chinese):\n%s", page, diff)
+		}
+	}
+}
