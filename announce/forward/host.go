@@ -59,18 +59,18 @@ func localPrefixes(in vrf.Device) (local map[netip.Prefix]bool, err error) {
 	return local, err
 }
 
-// neighbourIn returns an address that the host has a route to, like a client's, or the zero address.
-func (f family) neighbourIn(in vrf.Device, tunnel int) netip.Addr {
+// nearbyAddressIn returns an address that the host has a route to, like a client's, or the zero address.
+func (f family) nearbyAddressIn(in vrf.Device, tunnel int) netip.Addr {
 	addresses, _ := netlink.AddrList(nil, netlink.FAMILY_ALL) //nolint:errcheck // an interrupted list is still of use
 	for i := range addresses {
 		own, err := netip.ParsePrefix(addresses[i].IPNet.String())
 		if err != nil || own.IsSingleIP() || !own.Addr().IsGlobalUnicast() || !f.contains(own.Addr()) {
 			continue
 		}
-		for _, neighbour := range []netip.Addr{own.Addr().Next(), own.Addr().Prev()} {
-			routes, err := netlink.RouteGetWithOptions(neighbour.AsSlice(), in.Lookup(neighbour))
+		for _, nearby := range []netip.Addr{own.Addr().Next(), own.Addr().Prev()} {
+			routes, err := netlink.RouteGetWithOptions(nearby.AsSlice(), in.Lookup(nearby))
 			if err == nil && slices.ContainsFunc(routes, func(r netlink.Route) bool { return r.Type == unix.RTN_UNICAST && r.LinkIndex != tunnel }) {
-				return neighbour
+				return nearby
 			}
 		}
 	}

@@ -24,7 +24,7 @@ const (
 	arpSize          = 28
 	ethernetMTU      = 1500
 
-	probeBufferSize    = 8 << 20 // probes for dead peers wait in neighbour queues, charged to the socket
+	probeBufferSize    = 8 << 20 // probes for dead peers wait in the neighbour table's queues, charged to the socket
 	maxRepliesPerRound = 4096    // a flood must not starve the reconciler
 )
 

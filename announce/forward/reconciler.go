@@ -87,18 +87,18 @@ func (r *reconciler) findVRFs() error {
 	return errors.Join(overlayErr, underlayErr)
 }
 
-// apply brings the device, its neighbours and the rules to the desired state. The order of the steps ensures that no
-// rule uses a missing neighbour, and that the port is never open without its filter.
+// apply brings the device, its neighbour entries and the rules to the desired state. The order of the steps ensures that no
+// rule uses a missing entry, and that the port is never open without its filter.
 func (r *reconciler) apply(desired Desired, status *Status) error {
 	link, err := ensureDevice(r.options, r.overlay, r.underlay)
 	if err != nil {
 		return fmt.Errorf("setting up the VXLAN device %s: %w", Device, err)
 	}
-	neighbours, err := listNeighbours(link.Attrs().Index)
+	entries, err := listNeighbourEntries(link.Attrs().Index)
 	if err != nil {
 		return err
 	}
-	endpoints, warnings := newEndpoints(r.options.Self, desired.Peers, assignedGateways(neighbours))
+	endpoints, warnings := newEndpoints(r.options.Self, desired.Peers, assignedGateways(entries))
 	r.prober.setPeers(endpoints)
 	r.prober.setChains(desired.VIPs)
 	r.prober.sendFailed = false
@@ -119,7 +119,7 @@ func (r *reconciler) apply(desired Desired, status *Status) error {
 	}
 
 	// Dead peers must leave the rules even if a neighbour entry cannot be added.
-	stale, neighbourErr := addNeighbours(wanted, neighbours)
+	stale, entryErr := addNeighbourEntries(wanted, entries)
 	if err := r.tables.ensure(wanted); err != nil {
 		return fmt.Errorf("installing the nftables table %s: %w", Table, err)
 	}
@@ -129,7 +129,7 @@ func (r *reconciler) apply(desired Desired, status *Status) error {
 	if err := r.prober.open(wanted.device); err != nil {
 		return fmt.Errorf("opening the probe socket on %s: %w", Device, err)
 	}
-	return errors.Join(neighbourErr, deleteNeighbours(stale))
+	return errors.Join(entryErr, deleteNeighbourEntries(stale))
 }
 
 func (r *reconciler) remove() error {

@@ -41,7 +41,7 @@ func (r *reconciler) filtersReversePath(f family) bool {
 	if !vip.IsValid() {
 		return false
 	}
-	client := f.neighbourIn(r.overlay, installed.device)
+	client := f.nearbyAddressIn(r.overlay, installed.device)
 	dialer := net.Dialer{Control: r.underlay.Name.Control}
 	if !client.IsValid() {
 		return false

@@ -134,8 +134,8 @@ func setUp(link netlink.Link) error {
 	return netlink.LinkSetUp(link)
 }
 
-// addNeighbours adds the missing FDB and neighbour entries, and returns those no longer wanted.
-func addNeighbours(p plan, existing map[string]netlink.Neigh) (stale []netlink.Neigh, err error) {
+// addNeighbourEntries adds the missing FDB and neighbour entries, and returns those no longer wanted.
+func addNeighbourEntries(p plan, existing map[string]netlink.Neigh) (stale []netlink.Neigh, err error) {
 	existing = maps.Clone(existing)
 	ipv6 := p.hasIPv6VIP()
 	if ipv6 && sysctl.Read("net/ipv6/conf/"+Device+"/disable_ipv6") == "1" {
@@ -155,8 +155,8 @@ func addNeighbours(p plan, existing map[string]netlink.Neigh) (stale []netlink.N
 			entry.LinkIndex = p.device
 			entry.State = netlink.NUD_PERMANENT
 			entry.HardwareAddr = peer.mac[:]
-			old := existing[neighbourKey(entry)]
-			delete(existing, neighbourKey(entry))
+			old := existing[neighbourEntryKey(entry)]
+			delete(existing, neighbourEntryKey(entry))
 			if old.IP.Equal(entry.IP) && bytes.Equal(old.HardwareAddr, entry.HardwareAddr) {
 				continue
 			}
@@ -168,7 +168,7 @@ func addNeighbours(p plan, existing map[string]netlink.Neigh) (stale []netlink.N
 	return slices.Collect(maps.Values(existing)), err
 }
 
-func listNeighbours(device int) (map[string]netlink.Neigh, error) {
+func listNeighbourEntries(device int) (map[string]netlink.Neigh, error) {
 	permanent := map[string]netlink.Neigh{}
 	for _, family := range []int{unix.AF_BRIDGE, unix.AF_UNSPEC} {
 		// An entry that an interrupted dump misses is only written again.
@@ -178,7 +178,7 @@ func listNeighbours(device int) (map[string]netlink.Neigh, error) {
 		}
 		for _, entry := range entries {
 			if entry.State&netlink.NUD_PERMANENT != 0 && entry.IP != nil {
-				permanent[neighbourKey(entry)] = entry
+				permanent[neighbourEntryKey(entry)] = entry
 			}
 		}
 	}
@@ -196,15 +196,15 @@ func assignedGateways(entries map[string]netlink.Neigh) map[[6]byte]netip.Addr {
 	return gateways
 }
 
-// neighbourKey identifies an entry as the kernel does when it replaces one.
-func neighbourKey(entry netlink.Neigh) string {
+// neighbourEntryKey identifies an entry as the kernel does when it replaces one.
+func neighbourEntryKey(entry netlink.Neigh) string {
 	if entry.Family == unix.AF_BRIDGE {
 		return entry.HardwareAddr.String()
 	}
 	return entry.IP.String()
 }
 
-func deleteNeighbours(entries []netlink.Neigh) error {
+func deleteNeighbourEntries(entries []netlink.Neigh) error {
 	for _, entry := range entries {
 		if err := netlink.NeighDel(&entry); err != nil && !errors.Is(err, unix.ENOENT) {
 			return fmt.Errorf("removing the neighbour %s from %s: %w", entry.IP, Device, err)

@@ -106,7 +106,7 @@ func TestUnreachable(t *testing.T) {
 		} {
 			ipCommand(t, line)
 		}
-		setSysctl(t, "net.ipv4.neigh.near.retrans_time_ms", "50") // the neighbour fails after 3 unanswered requests
+		setSysctl(t, "net.ipv4.neigh.near.retrans_time_ms", "50") // the neighbour entry fails after 3 unanswered requests
 		to := func(host string, limit time.Duration) checks.Target { return checks.Target{Host: host, Limit: limit} }
 		alien := to("10.1.1.1", probeLimit)
 		alien.Source = netip.MustParseAddr("10.1.9.9")

@@ -17,7 +17,7 @@ import (
 	"rhid/internal/sys/owned"
 )
 
-// eachFamily gives each VIP a rig with an echo server on port 80, and with its neighbours resolved.
+// eachFamily gives each VIP a rig with an echo server on port 80, and with its neighbour table filled.
 func eachFamily(t *testing.T, stack string, test func(*testing.T, *rig, netip.Prefix)) {
 	t.Parallel()
 	for name, vip := range map[string]netip.Prefix{"IPv4": vip4, "IPv6": vip6} {

@@ -96,7 +96,7 @@ func (c *Config) AddRecovery(outlook *services.Outlook, unverified map[string]bo
 		if unverified[s.Name] || unverified[s.Of()] {
 			e.Recovery.SilentHost = c.SilentHostWithoutProbes(s, e.Before[left], e.After[0])
 		}
-		if c.losesNeighbourToo(outlook.Fail, e.Before[left]) {
+		if c.losesSitePeerToo(outlook.Fail, e.Before[left]) {
 			c.addSecondLSA(s, &e.Recovery.SilentHost)
 		}
 	}

@@ -25,8 +25,8 @@ const externalRouteDelay = time.Second
 // of an LSA only once a second.
 const secondLSADelay = 1100 * time.Millisecond
 
-// losesNeighbourToo reports whether the failures take another host of a node's site.
-func (c *Config) losesNeighbourToo(failures []string, node string) bool {
+// losesSitePeerToo reports whether the failures take another host of a node's site.
+func (c *Config) losesSitePeerToo(failures []string, node string) bool {
 	lost, known := c.Node(node)
 	return known && slices.ContainsFunc(c.Nodes, func(other Node) bool {
 		isNamed := func(failure string) bool {
@@ -38,7 +38,7 @@ func (c *Config) losesNeighbourToo(failures []string, node string) bool {
 	})
 }
 
-// addSecondLSA lengthens the outage of a silent host whose neighbour goes silent too. BFD ends their adjacencies a moment apart.
+// addSecondLSA lengthens the outage of a silent host whose site peer goes silent too. BFD ends their adjacencies a moment apart.
 func (c *Config) addSecondLSA(s *Service, outage *services.Outage) {
 	if s.DNSOnly() || !s.HasVia(ViaKernel) || c.Kernel.OSPF.BFD == nil {
 		return

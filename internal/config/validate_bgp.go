@@ -90,7 +90,7 @@ func (v *validator) distinctRouters(routers []placedRouter) {
 func (v *validator) router(p strict.Path, r *Router) {
 	v.asn(p.With("asn"), r.ASN)
 	v.asn(p.With("local_asn"), r.LocalASN)
-	v.neighbourAddress(p.With("address"), r.Address)
+	v.remoteAddress(p.With("address"), r.Address)
 	v.unnumbered(p, r)
 	v.timers(p, r)
 	v.refuse(r.TTLSecurity && r.Multihop != 0,
@@ -131,7 +131,7 @@ func (v *validator) unnumbered(p strict.Path, r *Router) {
 	}
 }
 
-func (v *validator) neighbourAddress(p strict.Path, a netip.Addr) {
+func (v *validator) remoteAddress(p strict.Path, a netip.Addr) {
 	v.refuse(a.Is4In6(), p, "%s must be written as the IPv4 address %s", a, a.Unmap())
 	v.host(p, a)
 	v.refuse(a.Is6() && a.IsLinkLocalUnicast() && a.Zone() == "", p, "%s needs its interface; write %s%%eth0", a, a)

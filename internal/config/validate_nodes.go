@@ -85,7 +85,7 @@ func (v *validator) nodes() {
 		if n.Address.IsValid() {
 			unique(v, addrs, p.With("address"), n.Address.Unmap(), "%s is the address of another node", n.Address)
 		}
-		v.neighbourAddress(p.With("address"), n.Address)
+		v.remoteAddress(p.With("address"), n.Address)
 		if v.doc.Has(p.With("asn")) {
 			v.asn(p.With("asn"), n.ASN)
 		}

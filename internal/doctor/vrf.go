@@ -55,7 +55,7 @@ func (h *Host) vrfOfRouters() vrf.Name {
 		if link, err := net.InterfaceByName(cmp.Or(router.Interface, router.Address.Zone())); err == nil {
 			found = append(found, h.layout.OfLink(link.Index).Name)
 		} else {
-			found = append(found, h.layout.OfNeighbour(router.Address, cmp.Or(h.vrf.Name, h.vrfOfDaemon())))
+			found = append(found, h.layout.OfHostOnLink(router.Address, cmp.Or(h.vrf.Name, h.vrfOfDaemon())))
 		}
 	}
 	if found == nil {

@@ -33,7 +33,7 @@ func TestBlockedStandbyLeavesTheFailoverToAFitPeer(t *testing.T) {
 	}
 }
 
-// The cut-off of a site ends for all its nodes at once, but a neighbour that goes on reporting one must not be elected.
+// The cut-off of a site ends for all its nodes at once, but a site peer that goes on reporting one must not be elected.
 func TestNeighboursCutOffCountsAgainSoonAfterTheOwnHasEnded(t *testing.T) {
 	r := coldRig(t, threeNodes(atm("far, peer, self")), Options{PathProbes: true})
 	farAnswers := ProbesChanged{{Kind: pathprobe.ToNode, Node: "far"}: {Nodes: []string{"far"}}}
@@ -46,7 +46,7 @@ func TestNeighboursCutOffCountsAgainSoonAfterTheOwnHasEnded(t *testing.T) {
 	r.wantCode("atm", services.CodeCutOff)
 	r.send(probesReach("far"))
 	isStuck := func() bool { return r.Service("atm").Plan.Candidate("peer").Fitness == services.Stuck }
-	r.equal("the neighbour is stuck at first", isStuck(), false)
+	r.equal("the site peer is stuck at first", isStuck(), false)
 	r.wait(timing.LossConfirm)
-	r.equal("the neighbour is stuck afterwards", isStuck(), true)
+	r.equal("the site peer is stuck afterwards", isStuck(), true)
 }

@@ -42,7 +42,7 @@ func (c *colocation) forgetFaults() {
 // The services of a colocated group, its members, run in the same site. When one member fails at its active node, the healthy members
 // follow that member FaultSpread (5 s) later. The healthy members do not follow to a site in which some member is under flap damping, or
 // has had a fault within `failback.delay`. The group returns when the fail-back of every member is due. Suppose that the group's own health
-// check fails at the active node a1, and still passes at a2 in the same site. Then a1 keeps its members for up to NeighbourCheck (2 s),
+// check fails at the active node a1, and still passes at a2 in the same site. Then a1 keeps its members for up to SitePeerCheck (2 s),
 // because the check of a2 may be about to find the same fault.
 //
 // Without this rule, a fault that affects a whole site or all sites, or that keeps returning, would reset the connections of healthy
@@ -53,7 +53,7 @@ func (s *service) describeMember(state *services.State, exportOverdue bool) {
 	if s.plan.Placement == nil {
 		return
 	}
-	if s.awaitsNeighboursCheck(state) {
+	if s.awaitsSitePeerCheck(state) {
 		state.Fitness = services.Ready
 	}
 	state.Unproven = s.isUnproven(exportOverdue)
@@ -88,13 +88,13 @@ func hasFault(state *services.State) bool {
 	return state.Fitness <= services.Stuck && state.Code != services.CodeStopping
 }
 
-// awaitsNeighboursCheck reports whether this active node stays Ready for a moment although its group's check fails. Otherwise a neighbour
-// would take over, although the neighbour's check may be about to find the same fault.
-func (s *service) awaitsNeighboursCheck(state *services.State) bool {
+// awaitsSitePeerCheck reports whether this active node stays Ready for a moment although its group's check fails. Otherwise a site peer
+// would take over, although the site peer's check may be about to find the same fault.
+func (s *service) awaitsSitePeerCheck(state *services.State) bool {
 	since := &s.colocation.groupCheckFailsSince
 	s.view.TrackSince(since, state.Fitness == services.Trial && state.Code == services.CodeGroupCheck)
 	activeAndReady := s.act.Verdict == services.Announce && s.state.Fitness == services.Ready
-	if !activeAndReady || !s.view.Within(*since, timing.NeighbourCheck) {
+	if !activeAndReady || !s.view.Within(*since, timing.SitePeerCheck) {
 		return false
 	}
 	for peer := range s.view.Node.LivePeers {

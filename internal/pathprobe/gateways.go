@@ -137,12 +137,12 @@ func (h *Host) resolveMAC(hop *Gateway, link netlink.Link) bool {
 	if link.Attrs().RawFlags&unix.IFF_NOARP != 0 {
 		return true
 	}
-	neighbours, err := h.netlink.NeighList(hop.Interface, ipaddr.Family(hop.Address))
-	i := slices.IndexFunc(neighbours, func(n netlink.Neigh) bool { return ipaddr.Of(n.IP) == hop.Address && len(n.HardwareAddr) > 0 })
+	entries, err := h.netlink.NeighList(hop.Interface, ipaddr.Family(hop.Address))
+	i := slices.IndexFunc(entries, func(n netlink.Neigh) bool { return ipaddr.Of(n.IP) == hop.Address && len(n.HardwareAddr) > 0 })
 	if i >= 0 {
-		hop.MAC = string(neighbours[i].HardwareAddr)
+		hop.MAC = string(entries[i].HardwareAddr)
 	}
-	if err == nil && (i < 0 || neighbours[i].State == unix.NUD_STALE) {
+	if err == nil && (i < 0 || entries[i].State == unix.NUD_STALE) {
 		use := &netlink.Neigh{LinkIndex: hop.Interface, IP: hop.Address.AsSlice(), Flags: unix.NTF_USE}
 		_ = h.netlink.NeighSet(use) // if it fails, the entry is still missing at the next attempt
 	}

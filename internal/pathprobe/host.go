@@ -172,7 +172,7 @@ func (h *Host) Send(to netip.Addr, payload []byte) error {
 	if h.address.Is4() {
 		source = unix.PktInfo4(&unix.Inet4Pktinfo{Spec_dst: h.address.As4()})
 	}
-	// A full send buffer, as behind an unresolved neighbour, must drop the datagram and not block.
+	// A full send buffer, as behind an unresolved next hop, must drop the datagram and not block.
 	return rawsock.Send(h.sender, netip.AddrPortFrom(to, h.port), payload, source)
 }
 
@@ -181,7 +181,7 @@ func (h *Host) SendVia(gateway Gateway, to netip.Addr, payload []byte) error {
 	from := netip.AddrPortFrom(gateway.Source, cmp.Or(gateway.SourcePort, h.port))
 	h.replies.Expect(unix.IPPROTO_UDP, conntrack.Flow{From: from, To: netip.AddrPortFrom(to, h.port)})
 	if gateway.Fallback && gateway.MAC != "" { // Without a virtual MAC address, VRRP changes the gateway's at every failover.
-		gateway.MAC = cmp.Or(h.local.neighbourMAC(gateway), gateway.MAC)
+		gateway.MAC = cmp.Or(h.local.currentMAC(gateway), gateway.MAC)
 	}
 	return h.sendPacket(gateway, to, buildPacket(from.Addr(), to, from.Port(), h.port, payload))
 }

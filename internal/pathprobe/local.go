@@ -65,9 +65,9 @@ func (l *localAddresses) contains(address netip.Addr) bool {
 	return isRoute && nl.DeserializeRtMsg(reply[unix.SizeofNlMsghdr:]).Type == unix.RTN_LOCAL
 }
 
-// neighbourMAC returns the MAC address that the kernel would send a gateway's packets to. It returns "" if the neighbour table
+// currentMAC returns the MAC address that the kernel would send a gateway's packets to. It returns "" if the neighbour table
 // has none, and before Linux 5.0, which cannot look up a single entry.
-func (l *localAddresses) neighbourMAC(gateway Gateway) string {
+func (l *localAddresses) currentMAC(gateway Gateway) string {
 	entry := rtnetlink.Ndmsg{Family: uint8(ipaddr.Family(gateway.Address)), Index: uint32(gateway.Interface)} //nolint:gosec // small
 	replies, err := l.conn.Execute(netlink.Message{
 		Header: netlink.Header{Type: unix.RTM_GETNEIGH, Flags: netlink.Request},
@@ -76,9 +76,9 @@ func (l *localAddresses) neighbourMAC(gateway Gateway) string {
 	if err != nil || len(replies) == 0 || len(replies[0].Data) < unix.SizeofNdMsg {
 		return ""
 	}
-	neighbour, err := rtnetlink.NeighDeserialize(replies[0].Data)
+	found, err := rtnetlink.NeighDeserialize(replies[0].Data)
 	if err != nil {
 		return ""
 	}
-	return string(neighbour.HardwareAddr)
+	return string(found.HardwareAddr)
 }

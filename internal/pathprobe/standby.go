@@ -43,17 +43,17 @@ func (p *Prober) Gateways(vip netip.Prefix) []Gateway {
 	return nil
 }
 
-// SendStandbyProbes sends probes to the hardware address of a neighbour, on the link that has its IP address.
+// SendStandbyProbes sends probes to the hardware address of a peer, on the link that has its IP address.
 // It reports false if this host is not on that link.
-func (h *Host) SendStandbyProbes(neighbour netip.Addr, mac []byte, probes []StandbyProbe) (onLink bool, err error) {
-	hop, routed := h.firstHop(neighbour)
-	if !routed || hop.Address != neighbour || hop.Source.BitLen() != neighbour.BitLen() {
+func (h *Host) SendStandbyProbes(peer netip.Addr, mac []byte, probes []StandbyProbe) (onLink bool, err error) {
+	hop, routed := h.firstHop(peer)
+	if !routed || hop.Address != peer || hop.Source.BitLen() != peer.BitLen() {
 		return false, nil
 	}
 	hop.MAC = string(mac)
 	for _, probe := range probes {
-		if err := h.sendPacket(hop, neighbour, probe.Packet(hop.Source)); err != nil {
-			return true, fmt.Errorf("sending a standby probe to %s: %w", neighbour, err)
+		if err := h.sendPacket(hop, peer, probe.Packet(hop.Source)); err != nil {
+			return true, fmt.Errorf("sending a standby probe to %s: %w", peer, err)
 		}
 	}
 	return true, nil

@@ -46,7 +46,7 @@ type Options struct {
 	Log  *slog.Logger
 	// Gateways and Send are those of package pathprobe.
 	Gateways func(vip netip.Prefix) []pathprobe.Gateway
-	Send     func(neighbour netip.Addr, mac []byte, probes []pathprobe.StandbyProbe) (onLink bool, err error)
+	Send     func(peer netip.Addr, mac []byte, probes []pathprobe.StandbyProbe) (onLink bool, err error)
 	// Peers returns the live nodes that can send probes, the nearest first. Ask calls Answer on one of them.
 	Peers func() []string
 	Ask   func(ctx context.Context, node, argument string) ([]byte, error)

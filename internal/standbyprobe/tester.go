@@ -20,7 +20,7 @@ import (
 const (
 	// batchTime is the wait for a batch's probes. It also bounds the rate, to 480 probes a second.
 	batchTime = 100 * time.Millisecond
-	// maxPeersAsked bounds the search for a neighbour in one test. The next test goes on with other peers.
+	// maxPeersAsked bounds the search for a peer on the link in one test. The next test goes on with other peers.
 	maxPeersAsked = 4
 )
 
@@ -113,7 +113,7 @@ func (t *tester) probeLink(ctx context.Context, link uplink, targets []Target) (
 			return nil, err
 		}
 		_, _ = t.kernel.log.read() // Whatever was logged before is not about this batch.
-		if !t.askNeighbour(ctx, link, &r) || !async.Sleep(ctx, batchTime) {
+		if !t.askPeerOnLink(ctx, link, &r) || !async.Sleep(ctx, batchTime) {
 			break
 		}
 		seen, err := t.kernel.log.read()
@@ -137,8 +137,8 @@ func (t *tester) probeLink(ctx context.Context, link uplink, targets []Target) (
 	return fates, nil
 }
 
-// askNeighbour looks for a peer on the link, and reports whether one has sent the probes.
-func (t *tester) askNeighbour(ctx context.Context, link uplink, r *request) bool {
+// askPeerOnLink looks for a peer on the link, and reports whether one has sent the probes.
+func (t *tester) askPeerOnLink(ctx context.Context, link uplink, r *request) bool {
 	argument, err := json.Marshal(r)
 	if err != nil {
 		return false

@@ -283,7 +283,7 @@ func parseSeconds(word string) time.Duration {
 	return time.Duration(seconds) * time.Second //nolint:gosec // it has 32 bits
 }
 
-// addNeighbours reads the neighbour table of any of the routing daemons. Their columns differ, but each row begins with the
+// addNeighbours reads the OSPF neighbours of any of the routing daemons. Their columns differ, but each row begins with the
 // router ID, and has a state such as "Full/DR" and an interface such as "eth1", "eth1:10.1.0.1" or "eth1[DROther]".
 func addNeighbours(interfaces []Interface, rows []string) {
 	for _, row := range rows {

@@ -22,7 +22,7 @@ func TestUnprivilegedProbeSeesVIPMoveAndOutage(t *testing.T) {
 			l.Node("lb1").Serve(":9100")
 			l.Node("lb2").Serve(":9100")
 			branch := l.Node("branch")
-			for _, gateway := range []string{tt.lb1, tt.lb2} { // resolve the neighbours first
+			for _, gateway := range []string{tt.lb1, tt.lb2} { // fill the neighbour table first
 				branch.CountNewConnections(net.JoinHostPort(gateway, "9100"), 1)
 			}
 			branch.Must("ip", "route", "add", tt.vip, "via", tt.lb1)

@@ -41,7 +41,7 @@ type Map struct {
 	warnings   []string
 }
 
-// ranges divides an address family into consecutive ranges. Neighbours differ in location.
+// ranges divides an address family into consecutive ranges. Adjacent ranges differ in location.
 type ranges struct {
 	starts    []uint64 // ascending from 0; see addressKey
 	locations []uint16

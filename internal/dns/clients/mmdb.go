@@ -38,7 +38,7 @@ type mmdbCarrier struct {
 
 // parseMMDB reads a MaxMind database. A record names its place in several ways ("CN-BJ", "Beijing", "CN") and
 // its ISP too ("China Telecom", "AS4134"). A network gets the most specific label that is configured. Networks
-// that match nothing are dropped and equal neighbours are merged, which keeps the map of a worldwide database small.
+// that match nothing are dropped and equal adjacent ones are merged, which keeps the map of a worldwide database small.
 func parseMMDB(data []byte, labels *matcher) (*Map, error) {
 	reader, err := maxminddb.OpenBytes(data)
 	if err != nil {

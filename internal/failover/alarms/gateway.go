@@ -11,7 +11,7 @@ import (
 
 // GatewayLoss is a period in which an announcer's gateway forwards nothing. The zero value means that there is no such period.
 //
-// With `scope: site`, no other site's probes reach that announcer, and its neighbours' probes need no gateway. Only the announcer itself
+// With `scope: site`, no other site's probes reach that announcer, and its site peers' probes need no gateway. Only the announcer itself
 // can therefore record this outage in the journal, which `rhid audit` reads.
 type GatewayLoss struct {
 	since       time.Time

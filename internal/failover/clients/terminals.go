@@ -8,7 +8,7 @@ import (
 )
 
 // This file finds clients whose packets no longer reach this node while other clients are served. That matters if those clients are in a
-// site with only one node, because no neighbour can then confirm that node's lost probes.
+// site with only one node, because no site peer can then confirm that node's lost probes.
 //
 // Capability: lone node.
 

@@ -245,7 +245,7 @@ func (v *siteView) probeConnects(p port, server *Witness) bool {
 		if w == server || (w.Site != v.path.Site && !reachedInOwnSite) {
 			continue
 		}
-		if w.Site == server.Site && server.State.LANFault == cluster.GatewayLost { // The answers to a neighbour need no gateway.
+		if w.Site == server.Site && server.State.LANFault == cluster.GatewayLost { // The answers to a site peer need no gateway.
 			continue
 		}
 		probes, _ := w.State.PathTo(p.vip)

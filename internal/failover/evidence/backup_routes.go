@@ -85,7 +85,7 @@ func (s *Service) backupHidesLoss(vip netip.Prefix) bool {
 func (s *Service) FailingBackup() string {
 	for peer := range s.view.Node.LivePeers {
 		state := peer.Service(s.view.Name)
-		if !state.Backup || state.Code != services.CodeSteppedDown || s.isNeighbour(peer.Name) || !s.view.SameScope(peer) {
+		if !state.Backup || state.Code != services.CodeSteppedDown || s.countsAsSitePeer(peer.Name) || !s.view.SameScope(peer) {
 			continue
 		}
 		clientsFail := slices.ContainsFunc(state.SpotChecks, cluster.SpotCheck.IsFailure)
@@ -132,7 +132,7 @@ func (j judge) cutOff() (reason string, mayTry bool) {
 // unless this node is cut off already.
 //
 // Without this rule, a site that reconnects would move its clients once too often. Suppose that b1 has served that site, and hears the
-// active node a1 again before its neighbour b2 does. b1 would count as cut off at once, so b2 would take over for a moment.
+// active node a1 again before its site peer b2 does. b1 would count as cut off at once, so b2 would take over for a moment.
 //
 // Script: site-rejoins.
 func (j judge) isSoundActiveNode(peer *cluster.NodeView) bool {

@@ -26,7 +26,7 @@
 //
 //	Suspect       the probes are lost where they are known to pass (step 3)
 //	Confirmed     they have been lost for loss_time (step 3)
-//	SoleObserver  only this node has the loss: a neighbour or this node's router still reaches the VIP (step 3)
+//	SoleObserver  only this node has the loss: a site peer or this node's router still reaches the VIP (step 3)
 //	Unreachable   nothing explains the loss, and the routes have settled, so nodes may act on it (step 3)
 //	Filtered      the loss lasts although the VIP works (step 6)
 //

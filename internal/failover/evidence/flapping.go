@@ -51,11 +51,11 @@ func (j judge) keepsRecurring(vip netip.Prefix) bool {
 	return isLost && gaps.Reach(&j.view.Clock, briefLosses*j.lossTime())
 }
 
-// neighbourReachesItself reports whether the routers of this site return an announcer's path probes of a VIP to that announcer.
-func (s *Service) neighbourReachesItself(vip netip.Prefix) bool {
+// sitePeerReachesItself reports whether the routers of this site return an announcer's path probes of a VIP to that announcer.
+func (s *Service) sitePeerReachesItself(vip netip.Prefix) bool {
 	return slices.ContainsFunc(s.view.Announcers(), func(peer *cluster.NodeView) bool {
 		theirs, _ := s.reportOf(peer, vip)
-		return peer.Liveness == cluster.Alive && s.isNeighbour(peer.Name) && slices.Contains(theirs.Nodes, peer.Name)
+		return peer.Liveness == cluster.Alive && s.countsAsSitePeer(peer.Name) && slices.Contains(theirs.Nodes, peer.Name)
 	})
 }
 

@@ -60,7 +60,7 @@ func (j judge) judgeGateway(vip netip.Prefix) {
 	}
 	j.view.TrackSince(&verdict.contradictedSince, j.otherSiteConnectsHere(vip))
 	verdict.isFilter = verdict.isFilter || j.view.Elapsed(verdict.contradictedSince, j.lossTime())
-	verdict.hasFailed = verdict.hasFailed || hasGivenUpLAN(j.view.Reported(j.self())) || j.hasNeighbourGivenUpLAN()
+	verdict.hasFailed = verdict.hasFailed || hasGivenUpLAN(j.view.Reported(j.self())) || j.hasSitePeerGivenUpLAN()
 	verdict.isOnTrial = j.isTriedDespiteGateway(verdict)
 }
 

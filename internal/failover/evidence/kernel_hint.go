@@ -165,13 +165,13 @@ func (s *Service) isOnlyMissingHere(peer *cluster.NodeView) bool {
 // Scripts: route-and-probes-go-together, lan-loses-route-and-probes-briefly.
 func (s *Service) probesStillArriveAt(peer string) bool {
 	return s.facts.AnyPath(func(p *observed.Path) bool {
-		isOutdated := p.Overdue && s.isPointToPointNeighbour(peer)
+		isOutdated := p.Overdue && s.isPointToPointSitePeer(peer)
 		return slices.Contains(p.Nodes, peer) && !isOutdated
 	})
 }
 
-// isPointToPointNeighbour reports whether a peer is in this site, and the configuration states point-to-point links for both nodes.
-func (s *Service) isPointToPointNeighbour(peer string) bool {
+// isPointToPointSitePeer reports whether a peer is in this site, and the configuration states point-to-point links for both nodes.
+func (s *Service) isPointToPointSitePeer(peer string) bool {
 	isPointToPoint := func(node string) bool {
 		return s.view.Node.Config().OSPFLinkOf(node).Network == config.NetworkPointToPoint
 	}
@@ -181,7 +181,7 @@ func (s *Service) isPointToPointNeighbour(peer string) bool {
 // awaitsOverdueAnswers reports whether a peer's route is missing from the kernel's table, and the next unanswered path probes would confirm
 // that the route is lost. That is so only for a peer in this site on point-to-point links; see the method probesStillArriveAt.
 func (s *Service) awaitsOverdueAnswers(peer string) bool {
-	return s.verdictOn(peer).hint.kernel.lacksRoute() && s.isPointToPointNeighbour(peer)
+	return s.verdictOn(peer).hint.kernel.lacksRoute() && s.isPointToPointSitePeer(peer)
 }
 
 // judgeKernelRoute decides when a VIP's missing kernel route counts as lost.

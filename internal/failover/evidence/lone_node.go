@@ -9,7 +9,7 @@ import (
 	"rhid/services"
 )
 
-// A node that is alone in its site has no neighbour to compare its lost probes with, so the node's routers are used instead. Each announcer
+// A node that is alone in its site has no site peer to compare its lost probes with, so the node's routers are used instead. Each announcer
 // pings those routers from the VIP, which is called a reverse probe. The routers' replies take the same route as the site's clients.
 //
 // Capability: lone node.
@@ -24,7 +24,7 @@ func (s *Service) isLostAlone(vip netip.Prefix) bool {
 // routersToPing returns the routers that this node asks the announcers to ping. The list is empty unless this node has a loss that no node
 // of its site can confirm or contradict, and the routers have a path to an announcer in another site.
 func (s *Service) routersToPing(vip netip.Prefix) []netip.Addr {
-	canPing := func(peer *cluster.NodeView) bool { return !s.isNeighbour(peer.Name) && s.net.HasPathTo(peer) }
+	canPing := func(peer *cluster.NodeView) bool { return !s.countsAsSitePeer(peer.Name) && s.net.HasPathTo(peer) }
 	if !s.isLostAlone(vip) || !slices.ContainsFunc(s.view.Announcers(), canPing) {
 		return nil
 	}
@@ -37,7 +37,7 @@ func (s *Service) UpdateReverseProbes(announcing bool) (changed map[netip.Prefix
 	for vip, path := range s.facts.Paths {
 		var routers []netip.Addr
 		for peer := range s.view.Node.LivePeers {
-			if announcing && s.HasLoss() && !s.isNeighbour(peer.Name) {
+			if announcing && s.HasLoss() && !s.countsAsSitePeer(peer.Name) {
 				theirs, _ := s.reportOf(peer, vip)
 				routers = append(routers, theirs.Routers...)
 			}

@@ -26,8 +26,8 @@ type lossVerdict struct {
 	credible     bool // The probes are lost where they are known to pass.
 	confirmed    bool // The probes have been lost for loss_time, or brief losses have added up to their limit.
 	silentRouter bool // This node's router forwards nothing, so the loss says nothing about any node.
-	contradicted bool // A neighbour has reached the VIP since this node lost it.
-	soleObserver bool // Only this node has the loss: a neighbour or this node's routers still reach the VIP.
+	contradicted bool // A site peer has reached the VIP since this node lost it.
+	soleObserver bool // Only this node has the loss: a site peer or this node's routers still reach the VIP.
 	unreachable  bool // The loss has lasted without an explanation, so nodes may act on it.
 	filtered     bool // The loss is lasting, and stronger evidence says that the VIP works.
 
@@ -49,19 +49,19 @@ type lossVerdict struct {
 	admitted []string
 
 	// Each timer is the start of a condition that must last before a flag changes. It is zero while the condition is false.
-	unexplainedSince      time.Time // The loss counts as evidence, and no served client explains it.
-	silenceEndedAt        time.Time // This node's router forwards again.
-	neighbourReachesSince time.Time // The VIP is lost here, and a neighbour reaches it.
-	unroutedSince         time.Time // Only this node has lost the VIP, and its routers' replies to pings from the VIP are lost too.
-	filterChangedSince    time.Time // The nodes report another filter than knownFilter, or none.
-	passingSince          time.Time // The probes pass again, although lockedOut is not empty.
-	refutedSince          time.Time // Other nodes show that the confirmed loss concerns no client.
+	unexplainedSince     time.Time // The loss counts as evidence, and no served client explains it.
+	silenceEndedAt       time.Time // This node's router forwards again.
+	sitePeerReachesSince time.Time // The VIP is lost here, and a site peer reaches it.
+	unroutedSince        time.Time // Only this node has lost the VIP, and its routers' replies to pings from the VIP are lost too.
+	filterChangedSince   time.Time // The nodes report another filter than knownFilter, or none.
+	passingSince         time.Time // The probes pass again, although lockedOut is not empty.
+	refutedSince         time.Time // Other nodes show that the confirmed loss concerns no client.
 }
 
 // judgeVIP decides whether this node finds a VIP unreachable.
 //
 // The VIP is unreachable if four things hold. The loss of its probes counts as evidence and is confirmed (see judgeLoss). For LossConfirm
-// (0.3 s), nothing has shown that clients are served or that the traffic goes to a healthy peer. No neighbour reaches the VIP. And the
+// (0.3 s), nothing has shown that clients are served or that the traffic goes to a healthy peer. No site peer reaches the VIP. And the
 // routes have settled. The VIP then stays unreachable while the loss lasts.
 //
 // During a cold start, the 0.3 s become LSAInterval (7 s) for a VIP that has never answered, because the routers may be starting too.
@@ -86,12 +86,12 @@ func (j judge) judgeVIP(vip netip.Prefix) {
 	wait := timing.LossConfirm
 	if !j.path(vip).EverAnswered && j.coldStarting() {
 		wait = timing.LSAInterval
-	} else if routeKeepsFailing && !j.neighbourReachesItself(vip) {
-		// The losses have gone on for long enough, so act at once. The usual wait remains if an announcer among the neighbours still gets its own
+	} else if routeKeepsFailing && !j.sitePeerReachesItself(vip) {
+		// The losses have gone on for long enough, so act at once. The usual wait remains if an announcer among the site peers still gets its own
 		// probes back, because that announcer's client traffic may yet contradict the loss.
 		wait = 0
 	}
-	lasting := j.view.Elapsed(verdict.unexplainedSince, wait) && mayBeUnreachable && !j.neighbourReaches(vip)
+	lasting := j.view.Elapsed(verdict.unexplainedSince, wait) && mayBeUnreachable && !j.sitePeerReaches(vip)
 
 	verdict.contradicted = j.isContradicted(vip)
 	verdict.soleObserver = verdict.contradicted || j.isSoleObserver(vip)
@@ -319,12 +319,12 @@ func (s *Service) RouteIsLost() bool {
 	return s.facts.AllPaths(func(p *observed.Path) bool { return p.EverAnswered && p.RouteLost() })
 }
 
-// HasUnexplainedLoss reports whether this node has lost probes, and neither served clients nor a neighbour's probes contradict the loss so
+// HasUnexplainedLoss reports whether this node has lost probes, and neither served clients nor a site peer's probes contradict the loss so
 // far. The result is used only for events in the journal.
 func (s *Service) HasUnexplainedLoss() bool {
 	return s.facts.AnyPath((*observed.Path).IsLost) && slices.ContainsFunc(s.view.VIPs(), func(vip netip.Prefix) bool {
 		counts := s.lossVerdicts[vip].credible || s.path(vip).PortLost()
-		return counts && !s.peerServesClients(vip) && !s.neighbourReaches(vip)
+		return counts && !s.peerServesClients(vip) && !s.sitePeerReaches(vip)
 	})
 }
 

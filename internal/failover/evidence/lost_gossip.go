@@ -33,7 +33,7 @@ func (s *Service) SaysAble(node string) bool {
 // servesUnheard decides whether to trust a silent announcer that reports in its routed answers that it can serve.
 //
 // The announcer's report rests on its clients' traffic, so it is trusted only if those clients take the same path as this node's probes.
-// That is so if the probes arrive at the announcer, or if the announcer is a neighbour and no other node has replaced it. The trust ends
+// That is so if the probes arrive at the announcer, or if the announcer is a site peer and no other node has replaced it. The trust ends
 // once a loss is confirmed. The clients then move to a successor, so the announcer no longer sees any traffic that could show its fault.
 //
 // Without this rule, lost gossip together with a filter against probes would move the clients of a node that works.
@@ -45,7 +45,7 @@ func (s *Service) servesUnheard(peer *cluster.NodeView) bool {
 	}
 	silent := &s.verdictOn(peer.Name).silent
 	stillHasClients := !silent.superseded || s.view.Model.SpreadsFlows()
-	sameWay := s.facts.Reaches(peer.Name) || (s.isNeighbour(peer.Name) && stillHasClients)
+	sameWay := s.facts.Reaches(peer.Name) || (s.countsAsSitePeer(peer.Name) && stillHasClients)
 	return sameWay && !silent.lost
 }
 

@@ -72,7 +72,7 @@ func (s *Service) flowReports(yield func(netip.Prefix, flowloss.Reports) bool) {
 // PartialFault decides whether the active node steps down for failing a share of its clients.
 //
 // The nodes measure the loss with surveys, which probe many flows. The active node steps down if the surveys show that it is the cause: its
-// own link loses flows, its conntrack table is full, or every node that probes it loses flows, including a neighbour. A fit node without
+// own link loses flows, its conntrack table is full, or every node that probes it loses flows, including a site peer. A fit node without
 // such a fault must be available. The step-down waits until every fit node has surveyed its own link, for at most SurveyWait (2.5 s). The
 // node does not step down if a peer has already stepped down for the same fault, because such a fault may follow the service.
 //

@@ -129,9 +129,9 @@ func (s *Service) reachesLeavingBackup(d *services.Decision, vip netip.Prefix) b
 	return len(nodes) == 1 && isLeavingBackup(d, nodes[0], new(s.view.PeerState(nodes[0])))
 }
 
-func (s *Service) neighbourIsLeavingBackup(d *services.Decision) bool {
+func (s *Service) sitePeerIsLeavingBackup(d *services.Decision) bool {
 	return slices.ContainsFunc(s.view.Announcers(), func(peer *cluster.NodeView) bool {
-		return s.isNeighbour(peer.Name) && isLeavingBackup(d, peer.Name, new(peer.Service(s.view.Name)))
+		return s.countsAsSitePeer(peer.Name) && isLeavingBackup(d, peer.Name, new(peer.Service(s.view.Name)))
 	})
 }
 

@@ -40,8 +40,8 @@ type Service struct {
 	lanGaps          timing.Gaps
 	servedInGapSince time.Time // since when clients connect although the LAN's routers seem to fail
 
-	neighbourSuspectsSince time.Time // since when a peer in this site reports a loss
-	disconnectedAt         time.Time // when Own.Disconnected was last true
+	sitePeerSuspectsSince time.Time // since when a peer in this site reports a loss
+	disconnectedAt        time.Time // when Own.Disconnected was last true
 
 	terminalsFellSilent bool // Own.FellSilent, as of the last Update
 	hasBeenBackup       bool
@@ -199,8 +199,8 @@ func (s *Service) self() string { return s.view.Node.Self() }
 
 func (s *Service) lossTime() time.Duration { return s.view.Node.Config().Cluster.LossTime }
 
-// isNeighbour reports whether a node is in this site, or uses this node's routers. It holds for this node too.
-func (s *Service) isNeighbour(node string) bool {
+// countsAsSitePeer reports whether a node is in this site, or uses this node's routers. It holds for this node too.
+func (s *Service) countsAsSitePeer(node string) bool {
 	return !s.view.Node.IsRemote(node) || s.sharesRouters(node)
 }
 

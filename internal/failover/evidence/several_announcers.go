@@ -70,7 +70,7 @@ func (s *Service) servesAnotherScope(peer *cluster.NodeView, vip netip.Prefix) b
 	if s.view.SameScope(peer) {
 		return false
 	}
-	return slices.ContainsFunc(s.path(vip).LastReached, s.isNeighbour) && slices.ContainsFunc(s.view.Exporters(), s.isNeighbour)
+	return slices.ContainsFunc(s.path(vip).LastReached, s.countsAsSitePeer) && slices.ContainsFunc(s.view.Exporters(), s.countsAsSitePeer)
 }
 
 // isHiddenSuccessor decides whether a handover can skip the wait for one successor's route.

@@ -89,7 +89,7 @@ func (j judge) witnessForSilentPeer(peer *cluster.NodeView, hinted services.Witn
 		return services.Abstains
 	}
 	replaced := j.verdictOn(peer.Name).silent.superseded || len(j.view.Exporters()) > 0
-	if !replaced && !j.isNeighbour(peer.Name) && j.hasProbed(peer) {
+	if !replaced && !j.countsAsSitePeer(peer.Name) && j.hasProbed(peer) {
 		return services.SeesRoute
 	}
 	return hinted
@@ -177,7 +177,7 @@ func (s *Service) hasProbed(peer *cluster.NodeView) bool {
 // lossConfirmedAt decides whether a silent peer has stopped serving.
 //
 // The peer has stopped serving if the service probes of a port have been lost for loss_time (2 s). The same holds for path probes that the
-// peer used to answer. The loss does not count if this node's own link or router is at fault, or if a neighbour reaches the VIP. Nor does
+// peer used to answer. The loss does not count if this node's own link or router is at fault, or if a site peer reaches the VIP. Nor does
 // it count while the peer's routed answers may yet show that it serves (see mayServeUnheard).
 //
 // Without this rule, a lost heartbeat alone would move the clients of a node that works.
@@ -195,7 +195,7 @@ func (s *Service) lossConfirmedAt(peer *cluster.NodeView) bool {
 		portLost := path.PortLossConfirmed() && !s.hasSilentRouter(vip)
 		answeredPathProbes := !s.facts.Peer(peer.Name).ReachedAt.IsZero() && !s.net.OwnProbesDropped(vip)
 		routeLost := answeredPathProbes && path.RouteLossConfirmed()
-		return (portLost || routeLost) && !s.neighbourReaches(vip)
+		return (portLost || routeLost) && !s.sitePeerReaches(vip)
 	})
 }
 
@@ -233,7 +233,7 @@ func (s *Service) ForTakeover(displaced string) (e takeover.Evidence) {
 func (s *Service) addProbeResults(e *takeover.Evidence) {
 	e.Selected = s.DrawsTraffic()
 	for vip, path := range s.facts.Paths {
-		e.Answered = e.Answered || path.Responds() || len(path.Nodes) > 0 || s.neighbourReaches(vip)
+		e.Answered = e.Answered || path.Responds() || len(path.Nodes) > 0 || s.sitePeerReaches(vip)
 		for _, node := range path.Nodes {
 			e.PeerAnnounces = e.PeerAnnounces || s.view.PeerState(node).Announcing
 		}

@@ -45,7 +45,7 @@ func (s *Service) ForRecovery(own *Own, order *services.Decision) (e recovery.Ev
 		e.Unreached = fmt.Sprintf("the site of %s had only that node's backup route, at which clients failed", backup)
 	}
 	e.Works = !anyMayBeDark && s.facts.UnheardLossSince.IsZero()
-	e.Replaces = s.neighbourIsLeavingBackup(order)
+	e.Replaces = s.sitePeerIsLeavingBackup(order)
 	j.addTurn(&e, order)
 	s.addPeers(&e)
 	return e, suspected
@@ -66,7 +66,7 @@ type findings struct {
 // mergeReports decides which nodes' losses count against this node's route.
 //
 // Suppose that a1 announces, and a2 reports a loss. The loss counts against the route of a1 if the path probes of a2 arrive at a1. If they
-// arrive nowhere, the loss counts if a2 is a neighbour of a1, or if a1 has lost its own path probes too. Any other loss only shows that the
+// arrive nowhere, the loss counts if a2 is a site peer of a1, or if a1 has lost its own path probes too. Any other loss only shows that the
 // site of a2 is dark, and is ignored if the routers have no path to that site.
 //
 // Without this rule, an active node would step down because another site is cut off, and its own site would lose the service too.
@@ -79,7 +79,7 @@ func (j judge) mergeReports(vip netip.Prefix) (found findings) {
 			continue
 		}
 		aboutThisRoute := report.Suspect && j.mayBeRoutedHere(node, &report)
-		withinReach := aboutThisRoute || j.isNeighbour(node) || j.net.ProbesOf(node).Routed()
+		withinReach := aboutThisRoute || j.countsAsSitePeer(node) || j.net.ProbesOf(node).Routed()
 		if !withinReach || !j.routerHasRoutes(node, &report) {
 			continue
 		}
@@ -108,7 +108,7 @@ func (s *Service) mayBeRoutedHere(node string, report *cluster.Path) bool {
 	if len(report.Nodes) > 0 {
 		return slices.Contains(report.Nodes, s.self())
 	}
-	return s.isNeighbour(node) || s.path(report.VIP).RouteLost()
+	return s.countsAsSitePeer(node) || s.path(report.VIP).RouteLost()
 }
 
 // mayBeServedHere decides whether a peer's report shows that the service works at this node.
@@ -198,7 +198,7 @@ func (s *Service) addPeers(e *recovery.Evidence) {
 				SteppedDown: steppedDown,
 				Announces:   state.IsExported(),
 				ActiveHere:  state.IsExported() && state.Handover == cluster.HandoverNone && !s.view.Node.IsRemote(peer.Name),
-				MayBackUp:   s.isNeighbour(peer.Name) && MayExport(&state.State) && slices.ContainsFunc(state.Paths, mayBeDark),
+				MayBackUp:   s.countsAsSitePeer(peer.Name) && MayExport(&state.State) && slices.ContainsFunc(state.Paths, mayBeDark),
 				Earlier:     place < slices.Index(order, s.self()),
 
 				FailedPorts:     state.FailedPorts,

@@ -65,7 +65,7 @@ const (
 	Nowhere   Place = iota
 	OnTheWay        // on the path between some of the probing nodes and the server
 	AtSite          // on the link of every node of one site, and so probably at its routers or switches
-	AtServer        // at the server, because its neighbours lose flows too, like every node that measures the loss
+	AtServer        // at the server, because its site peers lose flows too, like every node that measures the loss
 	OnLink          // on the server's own link
 	Conntrack       // in the server's conntrack table, which is full
 )

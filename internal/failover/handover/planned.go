@@ -75,7 +75,7 @@ func (t *transition) awaitDeadRoute() {
 	t.cause = danger + " until it expires"
 }
 
-// isHiddenAndUnused decides whether this node withdraws at once because a neighbour's route hides its own.
+// isHiddenAndUnused decides whether this node withdraws at once because a site peer's route hides its own.
 //
 // Two nodes of one site, a1 and a2, may both have to hand over, for example after a partition. If probes prove that the route of a2 is
 // unused, and the path probes of a2 reach a1, then a2 withdraws as soon as there is a successor. It does not wait for drain_time.

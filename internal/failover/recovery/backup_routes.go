@@ -84,9 +84,9 @@ func (t *transition) waitBeforeBackupReturns() time.Duration {
 
 // isLastResortBackup decides whether this node's failed backup route is still the best that its site has.
 //
-// The route is the best if it did no harm, the active node is not in this site, every neighbour has been tried, and no neighbour has served
-// more ports. If a neighbour has served equally many ports, the neighbour is better in two cases. First, this node has stepped down and the
-// neighbour has not. Second, this node is a standby, and the neighbour announces or is earlier in the takeover order. While no client is
+// The route is the best if it did no harm, the active node is not in this site, every site peer has been tried, and no site peer has served
+// more ports. If a site peer has served equally many ports, the site peer is better in two cases. First, this node has stepped down and the
+// site peer has not. Second, this node is a standby, and the site peer announces or is earlier in the takeover order. While no client is
 // served at all, no failed backup route stays, because each candidate must be tried alone.
 //
 // Without this rule, a black hole could remain as the site's backup route, in place of a node that would serve.

@@ -82,7 +82,7 @@ type Evidence struct {
 	// Works means that some site is served, and that no site is dark or about to be. While a loss
 	// waits for its confirmation, both Dark and Works are false.
 	Works bool
-	// ProbesLost means that some node has lost its probes, even if a filter against probes is the cause. Only this node, its neighbours,
+	// ProbesLost means that some node has lost its probes, even if a filter against probes is the cause. Only this node, its site peers,
 	// the nodes that the routers have a path to, and the nodes whose probes may be routed here count.
 	ProbesLost bool
 
@@ -184,7 +184,7 @@ type Peer struct {
 	Announces bool
 	// ActiveHere means that the peer is the active node, and is in this site.
 	ActiveHere bool
-	// MayBackUp means that the peer could announce a backup route for this site: it is a neighbour, its probes are lost too, and it can export
+	// MayBackUp means that the peer could announce a backup route for this site: it is a site peer, its probes are lost too, and it can export
 	// a route.
 	MayBackUp bool
 	// Earlier means that the peer comes before this node in the takeover order.

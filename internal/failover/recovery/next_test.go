@@ -222,7 +222,7 @@ func TestFirstChange(t *testing.T) {
 		in.Unheard = true
 		in.UnheardRuns = true
 	}
-	triedNeighbour := func(p Peer) change {
+	triedSitePeer := func(p Peer) change {
 		p.Tried = true
 		p.MayBackUp = true
 		return peer(p)
@@ -251,12 +251,12 @@ func TestFirstChange(t *testing.T) {
 		"… until nobody is served":       {states["FS"].with(harmful), input(nobody), result{"next round", round}},
 		"no backup beside an active one": {states["FB"], input(onlyOthers, peer(Peer{ActiveHere: true})), result{"withdraw", 0}},
 		"the better backup returns": {
-			states["FB"], input(onlyOthers, triedNeighbour(Peer{Attempt: cluster.Attempt{Served: 2}})), result{"withdraw", 0},
+			states["FB"], input(onlyOthers, triedSitePeer(Peer{Attempt: cluster.Attempt{Served: 2}})), result{"withdraw", 0},
 		},
-		"of equal backups the first does": {states["FS"], input(onlyOthers, triedNeighbour(Peer{Earlier: true})), result{"next round", round}},
-		"… unless one is there":           {states["FS"], input(onlyOthers, triedNeighbour(Peer{Announces: true})), result{"next round", round}},
+		"of equal backups the first does": {states["FS"], input(onlyOthers, triedSitePeer(Peer{Earlier: true})), result{"next round", round}},
+		"… unless one is there":           {states["FS"], input(onlyOthers, triedSitePeer(Peer{Announces: true})), result{"next round", round}},
 		"… which stays": {
-			states["FB"], input(onlyOthers, triedNeighbour(Peer{Attempt: cluster.Attempt{Served: 1}, Earlier: true})), result{"next round", round},
+			states["FB"], input(onlyOthers, triedSitePeer(Peer{Attempt: cluster.Attempt{Served: 1}, Earlier: true})), result{"next round", round},
 		},
 		"the first candidate is the last resort": {states["L"], input(nobody, failedPeer(0, true)), result{"yield", 0}},
 		"a move that has changed nothing stays":  {states["L"], input(nobody, serves(1), failedPeer(1, true)), result{}},

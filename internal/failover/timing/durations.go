@@ -129,9 +129,9 @@ const (
 
 // These durations are for colocated groups, which are services that must be active in the same site.
 const (
-	// NeighbourCheck is how much later than this node's health check a neighbour's may find a fault of the whole site. It is two default check
+	// SitePeerCheck is how much later than this node's health check a site peer's may find a fault of the whole site. It is two default check
 	// intervals.
-	NeighbourCheck = 2 * time.Second
+	SitePeerCheck = 2 * time.Second
 	// FaultSpread is how much later the checks of another site may find a fault that affects all sites.
 	FaultSpread = 5 * time.Second
 )

@@ -57,7 +57,7 @@ func ReadLocalNetworks(protocol int) (LocalNetworks, error) {
 	for _, origin := range []int{unix.RTPROT_BOOT, unix.RTPROT_STATIC, protocol} {
 		err = errors.Join(err, searchRoutes(routeFilter{protocol: origin}, func(r route) bool {
 			isAnnouncement := origin == protocol && r.kind != unix.RTN_LOCAL
-			if !isAnnouncement && (r.makesLocal() || r.leadsToNeighbour()) {
+			if !isAnnouncement && (r.makesLocal() || r.leadsToHostOnLink()) {
 				networks.add(r.destination)
 			}
 			return true

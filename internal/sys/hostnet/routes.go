@@ -35,8 +35,8 @@ func (r route) makesLocal() bool {
 	return r.kind == unix.RTN_LOCAL && isForEveryPacket && r.destination.Bits() > 0
 }
 
-// leadsToNeighbour reports whether the route leads to one host on a link.
-func (r route) leadsToNeighbour() bool {
+// leadsToHostOnLink reports whether the route leads to one host on a link.
+func (r route) leadsToHostOnLink() bool {
 	return r.kind == unix.RTN_UNICAST && !r.hasGateway && r.destination.IsSingleIP()
 }
 

@@ -67,8 +67,8 @@ func (l Layout) OfAddress(address netip.Addr, preferred Name) Name {
 	return l.find(preferred, func(own netip.Prefix) bool { return own.Addr() == address.Unmap().WithZone("") })
 }
 
-// OfNeighbour is like OfAddress, for the address of another host in one of this host's subnets.
-func (l Layout) OfNeighbour(address netip.Addr, preferred Name) Name {
+// OfHostOnLink is like OfAddress, for the address of another host in one of this host's subnets.
+func (l Layout) OfHostOnLink(address netip.Addr, preferred Name) Name {
 	return l.find(preferred, func(own netip.Prefix) bool { return own.Contains(address.Unmap()) })
 }
 

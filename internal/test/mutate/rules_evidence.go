@@ -22,7 +22,7 @@ var evidenceRules = []rule{
 	{"new-observer-clears-no-step-down", "evidence/step_down.go", "report.Service == cluster.ServiceVerified", "OFF || $"},
 
 	{"silent-link-between-sites", "evidence/silent_host.go", "s.siteAlive(peer)", "OFF || $"},
-	{"blip-with-remote-successor", "evidence/silent_host.go", "!j.isNeighbour(peer.Name)", "!OFF && $"},
+	{"blip-with-remote-successor", "evidence/silent_host.go", "!j.countsAsSitePeer(peer.Name)", "!OFF && $"},
 	{"kept-route-seen-in-partition", "evidence/silent_host.go", "j.hasDemotedRoute(peer)", "!OFF && $"},
 	{"ospf-short-silence", "evidence/silent_host.go", "!state.Tentative && !state.Backup", "(OFF || $)"},
 	{"partition-during-takeover", "evidence/silent_host.go", "e.Stale.Node != displaced", "(OFF || $)"},
@@ -64,7 +64,7 @@ var evidenceRules = []rule{
 	{"able-node-is-not-superseded", "evidence/lost_gossip.go", "(cluster.CapabilityServiceProbes) && !s.SaysAble(peer.Name)", "$ || OFF"},
 
 	{"port-filter-hides-no-refusal", "evidence/probe_filter.go", "len(theirs.Nodes) == 0 || !s.canProbe", "OFF || $"},
-	{"port-filter-hides-no-refusal", "evidence/probe_filter.go", "ReachesSince, timing.LossConfirm)", "$ || OFF && s.neighbourReaches(vip)"},
+	{"port-filter-hides-no-refusal", "evidence/probe_filter.go", "ReachesSince, timing.LossConfirm)", "$ || OFF && s.sitePeerReaches(vip)"},
 	{"new-observer-beside-port-filter", "evidence/probe_filter.go", "s.canProbe(active, vip)", "((!OFF || s.path(vip).EverAnswered) && $)"},
 	{"filtered-standby-excuses-nothing", "evidence/probe_filter.go", "proven := verdict.filtered", "$ && !OFF"},
 	{"own-probes-dropped", "evidence/probe_filter.go", "sameRouters(peer.Name)", "!OFF && $"},
@@ -74,7 +74,7 @@ var evidenceRules = []rule{
 	{"router-stalls", "evidence/stalled_router.go", "!ownLostAt.IsZero()", "!OFF && $"},
 	{"stall-ends-probe-by-probe", "evidence/stalled_router.go", "wasSilent && s.view.Within", "!OFF && $"},
 	{"router-stalls-beside-failed-site", "evidence/stalled_router.go", "!s.hasSilentRouter(vip)", "OFF || $"},
-	{"router-stalls-for-good", "evidence/stalled_router.go", "neighbourIsNext ||", "!OFF && $"},
+	{"router-stalls-for-good", "evidence/stalled_router.go", "sitePeerIsNext ||", "!OFF && $"},
 
 	{"wait-for-delayed-lsa", "evidence/ospf.go", "peer.Site == successor.Site && !flushedAt", "!OFF && $"},
 	{"wait-for-rejected-lsa", "evidence/ospf.go", "!route.FlushedAt.IsZero()", "!OFF && $"},

@@ -183,5 +183,5 @@ func (v *VIP) failsStandbyProbe(h *Host, port uint16) bool {
 	holes := v.blackHolesAt(h)
 	isTested := h.parsed.Cluster.StandbyProbes && v.w.SendsProbes(h) && slices.Contains(v.conf.ports, port)
 	fails := !h.seesListener(port) || holes.dropsStandbyProbe(port) || h.wrongSignals.has(LostStandbyProbes)
-	return isTested && fails && v.w.hasProbingNeighbour(h)
+	return isTested && fails && v.w.hasProbingSitePeer(h)
 }

@@ -125,18 +125,18 @@ func (w *World) arrivesAtNode(c *client) bool {
 }
 
 // failsProbes reports that the cause of a client's outage also makes some node's probes or health checks fail.
-// A node's probes share the fate of the clients in the branch behind its router, its neighbours.
+// A node's probes share the fate of the clients in the branch behind its router.
 func (w *World) failsProbes(c *client) bool {
-	sees := func(h *Host, neighbour *client) bool {
-		switch at := neighbour.arrival; {
-		case neighbour.server != nil || neighbour.branch != h.router:
+	sees := func(h *Host, local *client) bool {
+		switch at := local.arrival; {
+		case local.server != nil || local.branch != h.router:
 			return false
 		case at == nil || !w.Healthy(at, c.vip.Service):
 			return true
-		case neighbour.port != c.port && c.arrival != at: // The neighbour suffers from another fault.
+		case local.port != c.port && c.arrival != at: // The local client suffers from another fault.
 			return false
 		default: // a node's own probes do not pass its firewall or reach its listener
-			return at != h && (c.vip.blackHolesAt(at).has(HostDropsVIPs) || slices.Contains(c.vip.conf.ports, neighbour.port))
+			return at != h && (c.vip.blackHolesAt(at).has(HostDropsVIPs) || slices.Contains(c.vip.conf.ports, local.port))
 		}
 	}
 	return slices.ContainsFunc(w.Hosts, func(h *Host) bool {
@@ -145,6 +145,6 @@ func (w *World) failsProbes(c *client) bool {
 		if (w.stalled[h.router] || w.lacksLANRoutes(h)) && slices.ContainsFunc(w.Hosts, announcesElsewhere) {
 			return false // The node would lose its probes of that route even if the route worked.
 		}
-		return connected && slices.ContainsFunc(c.vip.clients, func(neighbour *client) bool { return sees(h, neighbour) })
+		return connected && slices.ContainsFunc(c.vip.clients, func(local *client) bool { return sees(h, local) })
 	})
 }

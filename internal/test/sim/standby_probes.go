@@ -42,7 +42,7 @@ func (n *node) testStandbyNow() {
 }
 
 func (n *node) standbyFindings() readiness.Findings {
-	hasNeighbour := n.w.hasProbingNeighbour(n.Host)
+	hasSitePeer := n.w.hasProbingSitePeer(n.Host)
 	findings := readiness.Findings{}
 	for _, s := range n.model.Services {
 		for _, port := range readiness.PortsOf(s.Conf) {
@@ -50,7 +50,7 @@ func (n *node) standbyFindings() readiness.Findings {
 			switch {
 			case !n.seesListener(port.Port):
 				findings[port] = cluster.StandbyNoListener
-			case !hasNeighbour:
+			case !hasSitePeer:
 				findings[port] = readiness.NoPeer
 			case holes.dropsStandbyProbe(port.Port), n.wrongSignals.has(LostStandbyProbes):
 				findings[port] = cluster.StandbyDrops
@@ -62,8 +62,8 @@ func (n *node) standbyFindings() readiness.Findings {
 	return findings
 }
 
-// hasProbingNeighbour reports that another node of a host's site can send it standby probes.
-func (w *World) hasProbingNeighbour(h *Host) bool {
+// hasProbingSitePeer reports that another node of a host's site can send it standby probes.
+func (w *World) hasProbingSitePeer(h *Host) bool {
 	return !h.unplugged && slices.ContainsFunc(w.Hosts, func(peer *Host) bool {
 		canSend := peer.On && !peer.paused && !peer.unplugged && w.SendsProbes(peer)
 		return peer != h && peer.Site == h.Site && canSend && w.Connected(h, peer)

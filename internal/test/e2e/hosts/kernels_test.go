@@ -125,7 +125,7 @@ func TestKernelVRF(t *testing.T) {
 		t.Errorf("without the setting, want an error that names it:\n%s", out)
 	}
 	p.editConfig("sites:", "vrf: blue\nsites:")
-	p.Node("neighbour").Serve(":9200")
+	p.Node("bystander").Serve(":9200")
 	p.editConfig("check: {type: interface, device: lo}", "check: {all: [server, script]}")
 	p.editConfig("sites:", `checks:
   server: {type: tcp, address: "10.1.0.3:9200"}
@@ -193,7 +193,7 @@ func TestKernelOSPF(t *testing.T) {
 func TestKernelIPVS(t *testing.T) {
 	onHost(t, "modprobe ip_vs")
 	p := prepare(t, keepConnections, "")
-	server := p.Node("neighbour")
+	server := p.Node("bystander")
 	shell(server, `ip address add 10.255.0.10/32 dev lo; ip address add fd00:255::10/128 dev lo
 		ip address add fd00:1::3/64 dev eth1; ip route add default via fd00:1::fe`)
 	server.Serve(":9100")

@@ -18,7 +18,7 @@ import (
 const (
 	serviceCount = 24
 	firewallLog  = "/var/log/firewall.log"
-	stranger     = "10.1.0.3" // the lab's neighbour
+	stranger     = "10.1.0.3" // the lab's bystander
 
 	// The kernel discards what a network namespace logs, so the tests send the same rules' packets to the nflog group 5.
 	// followLog writes them to a file, in the form that the port-scan jail looks for.
@@ -235,11 +235,11 @@ func (p *pair) wantQuietRest() {
 	}
 }
 
-// wantStrangerLogged shows that the log works: the neighbour tries some closed ports of lb1.
+// wantStrangerLogged shows that the log works: the bystander tries some closed ports of lb1.
 func (p *pair) wantStrangerLogged() {
 	p.t.Helper()
-	shell(p.Node("neighbour"), "for port in 1 2 3 4 5 6; do echo | socat -u - UDP-SENDTO:10.1.0.1:$port; done")
-	p.WaitFor("the neighbour in the log", patience/4, func() bool { return strings.Contains(p.lb1.Must("cat", firewallLog), "SRC="+stranger) })
+	shell(p.Node("bystander"), "for port in 1 2 3 4 5 6; do echo | socat -u - UDP-SENDTO:10.1.0.1:$port; done")
+	p.WaitFor("the bystander in the log", patience/4, func() bool { return strings.Contains(p.lb1.Must("cat", firewallLog), "SRC="+stranger) })
 }
 
 func banned(n *lab.Node) string {

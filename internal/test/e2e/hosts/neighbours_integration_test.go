@@ -39,10 +39,10 @@ func TestRedirectsAreReported(t *testing.T) {
 	p := prepare(t, "", "")
 	p.Node("router").Sysctl("net.ipv4.conf.all.send_redirects", "1")
 	p.start().waitFinding(p.lb1, p.lb2, warning, "redirects") // of the standby's own probes
-	p.waitServed("neighbour", service4, p.lb1)
+	p.waitServed("bystander", service4, p.lb1)
 	p.lb1.Rhid("drain", "node:lb1", "--wait", "30s")
-	p.Node("neighbour").Must("ip", "route", "flush", "cache")
-	defer p.Node("neighbour").LongStreams(service4, 1).Close()
+	p.Node("bystander").Must("ip", "route", "flush", "cache")
+	defer p.Node("bystander").LongStreams(service4, 1).Close()
 	p.waitFinding(p.lb1, p.lb2, problem, "redirects")
 	p.waitAlarm(p.lb2, control.AlarmHost, "ICMP redirects")
 }

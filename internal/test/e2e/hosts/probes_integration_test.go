@@ -131,7 +131,7 @@ func TestServiceProbesReuseTheirSourcePorts(t *testing.T) {
 	}
 }
 
-// prepareReflector makes the neighbour a route reflector that forwards nothing, and the nodes' only BGP neighbour.
+// prepareReflector makes the bystander a route reflector that forwards nothing, and the nodes' only BGP neighbour.
 // The nodes reach it on the uplink or on a management link, as peer says.
 func prepareReflector(t *testing.T, peer string) *pair {
 	t.Helper()
@@ -146,7 +146,7 @@ nodes: [%s, %s]
 services: [{name: atm, vips: [10.255.0.10/32], ports: [9100], order: [lb1, lb2], check: {type: interface, device: lo}}]
 `, strings.ReplaceAll(entry, "N", "1"), strings.ReplaceAll(entry, "N", "2")))
 	}
-	reflector, router := p.Node("neighbour"), p.Node("router")
+	reflector, router := p.Node("bystander"), p.Node("router")
 	shell(reflector, "ip address add 10.8.0.3/24 dev eth1; sed -i s/bgpd=no/bgpd=yes/ /etc/frr/daemons; /usr/lib/frr/frrinit.sh start")
 	vtysh(reflector, "router bgp 65010", "neighbor clients peer-group", "neighbor clients remote-as 65010",
 		"bgp listen range 10.0.0.0/8 peer-group clients", "address-family ipv4 unicast", "neighbor clients route-reflector-client")

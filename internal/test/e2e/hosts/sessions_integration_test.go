@@ -69,13 +69,13 @@ func TestRouteFromAnotherMemberOfTheConfederationIsSeen(t *testing.T) {
 	p.editConfig("asn: 65010", "asn: 65000")
 	p.configureRouter("neighbor PEER remote-as 65000", "bgp confederation identifier 64900", "bgp confederation peers 65001",
 		"no bgp ebgp-requires-policy", "neighbor 10.1.0.3 remote-as 65001")
-	p.Node("neighbour").WriteFile("/tmp/bird.conf", `router id 10.1.0.3;
+	p.Node("bystander").WriteFile("/tmp/bird.conf", `router id 10.1.0.3;
 protocol device {}
 protocol static { ipv4; route 10.255.0.10/32 blackhole; }
 protocol bgp { local as 65001; neighbor 10.1.0.254 as 65000; confederation 64900; confederation member; connect delay time 1;
   ipv4 { import none; export filter { bgp_local_pref = 500; accept; }; next hop self; }; }
 `)
 	p.start()
-	p.Node("neighbour").Start("bird", "bird", "-f", "-c", "/tmp/bird.conf", "-s", "/tmp/bird.ctl")
+	p.Node("bystander").Start("bird", "bird", "-f", "-c", "/tmp/bird.conf", "-s", "/tmp/bird.ctl")
 	p.waitAlarm(p.lb2, control.AlarmStranger, "")
 }

@@ -1,4 +1,4 @@
-# Two nodes, their FRR router and a neighbour on one link, and a client behind the router.
+# Two nodes, their FRR router and a bystander on one link, and a client behind the router.
 # Gossip and the tunnel use a management link. The tests configure the router and start rhid.
 name: hosts
 topology:
@@ -28,7 +28,7 @@ topology:
         - ip addr add fd00:1::2/64 dev eth1
         - ip route add default via 10.1.0.254
         - ip route add default via fd00:1::fe
-    neighbour:
+    bystander:
       exec:
         - ip addr add 10.1.0.3/24 dev eth1
         - ip route add default via 10.1.0.254
@@ -56,5 +56,5 @@ topology:
     - endpoints: [lb1:eth9, lb2:eth9]
     - endpoints: [lb1:eth1, router:eth1]
     - endpoints: [lb2:eth1, router:eth2]
-    - endpoints: [neighbour:eth1, router:eth3]
+    - endpoints: [bystander:eth1, router:eth3]
     - endpoints: [client:eth1, router:eth4]
