@@ -17,8 +17,8 @@ import (
 	"rhid/internal/failover"
 	"rhid/internal/failover/drill"
 	"rhid/internal/failover/observed"
-	"rhid/internal/failover/recovery"
 	"rhid/internal/failover/retention"
+	"rhid/internal/failover/search"
 	"rhid/internal/report"
 	"rhid/internal/sys/state"
 	"rhid/services"
@@ -72,7 +72,7 @@ func newLoop(d *Daemon, m *model.Model) *loop {
 	l.routeRecorder = recording.NewRouteRecorder(d.journal.record, l.timeWithdrawal)
 	l.drills, _ = state.LoadJSON[[]drill.Record](d.state, drillsFile)
 	holds, _ := state.LoadJSON[map[string]failover.Hold](d.state, holdsFile)
-	stepDowns, _ := state.LoadJSON[map[string]recovery.StepDown](d.state, stepDownsFile)
+	stepDowns, _ := state.LoadJSON[map[string]search.StepDown](d.state, stepDownsFile)
 	chains, _ := state.LoadJSON[retention.Chains](d.state, chainsFile)
 	paths, _ := state.LoadJSON[[]cluster.ProbedSites](d.state, pathsFile)
 	l.engine = failover.New(m, failover.Options{

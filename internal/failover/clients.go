@@ -9,7 +9,7 @@ import (
 	"rhid/internal/clientwatch"
 	"rhid/internal/failover/clients"
 	"rhid/internal/failover/evidence"
-	"rhid/internal/failover/recovery"
+	"rhid/internal/failover/search"
 	"rhid/internal/failover/timing"
 )
 
@@ -83,7 +83,7 @@ func (ev CheckTimedOut) apply(e *Engine) {
 
 // askClients compares the probe results with the clients' traffic, and returns the evidence from which package recovery decides on a
 // step-down or a backup route. The argument `watching` means that this host can watch its clients' traffic.
-func (s *service) askClients(watching bool) (e recovery.Evidence) {
+func (s *service) askClients(watching bool) (e search.Evidence) {
 	c := &s.clients
 	own := s.ownRoute()
 
@@ -143,7 +143,7 @@ func (s *service) askClients(watching bool) (e recovery.Evidence) {
 // Without this rule, a firewall that drops only probes would move a service whose clients are served.
 //
 // Scripts: clients-outrank-probes, crash-onto-host-firewall, syn-proxy-on-hosts.
-func (s *service) weighFault(e *recovery.Evidence, own *evidence.Own, missingPorts []uint16, backup string) {
+func (s *service) weighFault(e *search.Evidence, own *evidence.Own, missingPorts []uint16, backup string) {
 	c := &s.clients
 	now := s.view.Now
 	lockout, isLockedOut := s.unprobedFault()
@@ -151,21 +151,21 @@ func (s *service) weighFault(e *recovery.Evidence, own *evidence.Own, missingPor
 	switch {
 	case s.lacksPredecessorsListener(own, missingPorts):
 		c.decision = clients.Decision{}
-		e.ConfirmFault(recovery.Fault{Reason: nothingListens(missingPorts[0]), Arrived: true}, now)
+		e.ConfirmFault(search.Fault{Reason: nothingListens(missingPorts[0]), Arrived: true}, now)
 	case isLockedOut:
-		e.ConfirmFault(recovery.Fault{Reason: lockout.String() + "; the port works at another node", Arrived: true}, now)
+		e.ConfirmFault(search.Fault{Reason: lockout.String() + "; the port works at another node", Arrived: true}, now)
 	case failsSomeFlows:
 		c.decision = clients.Decision{} // The clients that are served do not disprove a partial loss.
 		e.ConfirmFault(partialFault, now)
 	case s.evidence.LANFault() != "" && !c.decision.Proven:
 		s.blameRouters(e)
 	case len(c.decision.Failed) > 0:
-		e.ConfirmFault(recovery.Fault{Reason: c.decision.Reason(), VIP: c.decision.Failed[0], Arrived: c.decision.Arrived}, now)
+		e.ConfirmFault(search.Fault{Reason: c.decision.Reason(), VIP: c.decision.Failed[0], Arrived: c.decision.Arrived}, now)
 	case backup != "":
-		e.ConfirmFault(recovery.Fault{Reason: "the routers sent every probe to the backup route of " + backup}, now)
+		e.ConfirmFault(search.Fault{Reason: "the routers sent every probe to the backup route of " + backup}, now)
 	case c.decision.Stays || s.view.Within(c.unsampledSince, timing.ClientSample):
 		// On a busy host, the first report on the clients' traffic may be late. That delay must not look like an absence of clients.
-		e.Fault = recovery.Fault{}
+		e.Fault = search.Fault{}
 		e.Reached = e.Reached || c.decision.Proven
 		e.Delivered = e.Delivered || c.decision.Serves
 	case e.Fault.Reason != "" && c.decision.Seen != "":

@@ -6,7 +6,7 @@
 //
 //	health, export, observed   what the health checks, the route status, the probes and the routers show
 //	evidence, clients          what follows from that for the clients
-//	recovery.Next              whether this node steps down, or tries a backup route
+//	search.Next                whether this node steps down, or tries a backup route
 //	fitness                    how fit this node is
 //	services.Decide            who should announce
 //	handover.Next              what happens to this node's route
@@ -24,7 +24,7 @@
 // `conclude` (conclude.go). These functions number their steps. The rules that they call are in one file for each capability:
 //
 //	clients.go             the clients confirm or overrule lost probes
-//	recovery.go            step-downs and the last resort
+//	search.go              step-downs and the last resort
 //	takeover.go            a host that goes silent
 //	rejoin.go, term.go     a node that returns after a loss of contact
 //	handover.go            planned moves, and undoing them; shutdown.go stops the daemon

@@ -18,8 +18,8 @@ import (
 	"rhid/internal/failover/health"
 	"rhid/internal/failover/observed"
 	"rhid/internal/failover/override"
-	"rhid/internal/failover/recovery"
 	"rhid/internal/failover/retention"
+	"rhid/internal/failover/search"
 	"rhid/internal/failover/status"
 	"rhid/internal/failover/timing"
 	"rhid/internal/failover/view"
@@ -32,7 +32,7 @@ type Options struct {
 	// Holds has the term of each `all_down: keep` service, and whether this node announced it, as stored before the restart.
 	Holds map[string]Hold
 	// StepDowns has this node's step-down for each service, as stored before the restart.
-	StepDowns map[string]recovery.StepDown
+	StepDowns map[string]search.StepDown
 	// Chains has, for each service with `keep_connections`, the other nodes that may still have connections, as stored before the restart.
 	Chains retention.Chains
 	// OpenPaths has the pairs of sites between which path probes have ever passed, as stored before the restart.
@@ -78,7 +78,7 @@ type Engine struct {
 
 	wanted    []*announce.VIP
 	holds     map[string]Hold
-	stepDowns map[string]recovery.StepDown
+	stepDowns map[string]search.StepDown
 	keptLSAs  observed.KeptLSAs // as of the last Step
 	effects   Effects           // of the current Step
 }
@@ -97,7 +97,7 @@ type Effects struct {
 	// if it is unchanged.
 	Holds map[string]Hold
 	// StepDowns has this node's step-down for each service. It must be stored for Options.StepDowns. It is nil if it is unchanged.
-	StepDowns map[string]recovery.StepDown
+	StepDowns map[string]search.StepDown
 	// Chains has, for each service with `keep_connections`, the other nodes that may still have connections. Package forward tunnels the
 	// packets of those connections to them. Chains must also be stored for Options.Chains. It is nil if it is unchanged.
 	Chains retention.Chains
@@ -154,7 +154,7 @@ type Effects struct {
 // New returns an engine for a configuration. The first Step runs the election of every service.
 func New(m *model.Model, opts Options, now time.Time) *Engine {
 	e := &Engine{opts: opts, node: view.Node{Clock: timing.At(now), Started: now}, dirty: map[string]bool{}, holds: map[string]Hold{}}
-	e.stepDowns = map[string]recovery.StepDown{}
+	e.stepDowns = map[string]search.StepDown{}
 	e.announcedVIPs = map[netip.Prefix]bool{}
 	e.node.PeerReloadedAt = map[string]time.Time{}
 	maps.Copy(e.holds, opts.Holds)

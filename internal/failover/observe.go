@@ -8,7 +8,7 @@ import (
 	"rhid/internal/failover/evidence"
 	"rhid/internal/failover/fitness"
 	"rhid/internal/failover/override"
-	"rhid/internal/failover/recovery"
+	"rhid/internal/failover/search"
 	"rhid/internal/failover/timing"
 	"rhid/services"
 )
@@ -19,9 +19,9 @@ import (
 type surroundings struct {
 	overload    control.Condition
 	drills      *drill.Runner
-	repairs     recovery.Repairs // how often a session or the link has come back
-	memberDown  map[string]bool  // the colocated groups that have a service which this site cannot serve
-	clientWatch bool             // see Options.ClientWatch
+	repairs     search.Repairs  // how often a session or the link has come back
+	memberDown  map[string]bool // the colocated groups that have a service which this site cannot serve
+	clientWatch bool            // see Options.ClientWatch
 }
 
 // observe runs the steps before the election, and leaves their result in s.state.

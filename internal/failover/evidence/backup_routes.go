@@ -7,7 +7,7 @@ import (
 
 	"rhid/cluster"
 	"rhid/internal/failover/handover"
-	"rhid/internal/failover/recovery"
+	"rhid/internal/failover/search"
 	"rhid/internal/failover/timing"
 	"rhid/services"
 )
@@ -189,7 +189,7 @@ func (s *Service) siteReaches(announcer *cluster.NodeView, vip netip.Prefix) boo
 }
 
 // CountServed adds to e the number of ports that work in each site. The argument `own` is what this node sees of its clients' traffic.
-func (s *Service) CountServed(e *recovery.Evidence, own []cluster.ClientEvidence) {
+func (s *Service) CountServed(e *search.Evidence, own []cluster.ClientEvidence) {
 	for _, vip := range s.view.VIPs() {
 		s.countServed(vip, e, own)
 	}
@@ -207,7 +207,7 @@ func (s *Service) CountServed(e *recovery.Evidence, own []cluster.ClientEvidence
 // Without this rule, a backup route that works would be undone because an unrelated site was cut off at the same time.
 //
 // Script: backup-beside-unrelated-cut.
-func (s *Service) countServed(vip netip.Prefix, e *recovery.Evidence, own []cluster.ClientEvidence) {
+func (s *Service) countServed(vip netip.Prefix, e *search.Evidence, own []cluster.ClientEvidence) {
 	all := max(1, len(s.view.Model.Conf.Ports))
 	bySite := map[string]int{}
 	for node, report := range s.allReports(vip) {

@@ -7,7 +7,7 @@ import (
 
 	"rhid/cluster"
 	"rhid/internal/failover/flowloss"
-	"rhid/internal/failover/recovery"
+	"rhid/internal/failover/search"
 	"rhid/internal/failover/timing"
 	"rhid/internal/pathprobe"
 	"rhid/services"
@@ -81,7 +81,7 @@ func (s *Service) flowReports(yield func(netip.Prefix, flowloss.Reports) bool) {
 // Without this rule, one dead member of a bond would fail half of the clients beside a healthy standby.
 //
 // Scripts: half-dead-bond, half-dead-bond-at-standby-too, full-conntrack-table, partial-loss-follows-the-service.
-func (s *Service) PartialFault(own *Own, hasListeners bool) (fault recovery.Fault, found bool) {
+func (s *Service) PartialFault(own *Own, hasListeners bool) (fault search.Fault, found bool) {
 	verdict := &s.partialLoss
 	place := verdict.here.Place
 	if !place.SinglesOutServer() || own.ActiveSince.IsZero() {
@@ -100,7 +100,7 @@ func (s *Service) PartialFault(own *Own, hasListeners bool) (fault recovery.Faul
 		verdict.stepDownPlace = place
 		verdict.hasFollowed = false
 	}
-	return recovery.Fault{Reason: verdict.here.String(), Arrived: place != flowloss.OnLink}, true
+	return search.Fault{Reason: verdict.here.String(), Arrived: place != flowloss.OnLink}, true
 }
 
 // mayHaveLeftFor reports whether a peer may have stepped down for the same kind of flow loss that this node has now. A loss on this node's

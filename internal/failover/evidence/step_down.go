@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"rhid/cluster"
-	"rhid/internal/failover/recovery"
+	"rhid/internal/failover/search"
 	"rhid/internal/failover/timing"
 	"rhid/services"
 )
@@ -19,7 +19,7 @@ import (
 
 // ForRecovery returns the evidence for package recovery, and the VIPs whose loss this node's route may cause. The argument `order` is the
 // result of the last election.
-func (s *Service) ForRecovery(own *Own, order *services.Decision) (e recovery.Evidence, suspected []netip.Prefix) {
+func (s *Service) ForRecovery(own *Own, order *services.Decision) (e search.Evidence, suspected []netip.Prefix) {
 	j := judge{s, own}
 	anyMayBeDark := false
 	e.Reached = true
@@ -145,7 +145,7 @@ func (s *Service) routerHasRoutes(node string, report *cluster.Path) bool {
 
 // fault describes the loss that the probing nodes attribute to this node's route. The fault is certain if the packets get to this host, or
 // if this node's link is down, because no other node's route can then explain the loss.
-func (j judge) fault(vip netip.Prefix, found *findings) (f recovery.Fault) {
+func (j judge) fault(vip netip.Prefix, found *findings) (f search.Fault) {
 	observers := found.observers
 	if len(observers) > 1 {
 		observers = slices.DeleteFunc(observers, func(node string) bool { return node == j.self() })
@@ -168,7 +168,7 @@ func (j judge) fault(vip netip.Prefix, found *findings) (f recovery.Fault) {
 }
 
 // addPeers adds to e the state of the other candidates and of their routes.
-func (s *Service) addPeers(e *recovery.Evidence) {
+func (s *Service) addPeers(e *search.Evidence) {
 	order := s.view.Model.Conf.Order
 	for peer := range s.view.Node.Peers {
 		state := peer.Service(s.view.Name)
@@ -191,7 +191,7 @@ func (s *Service) addPeers(e *recovery.Evidence) {
 			e.OtherScope = e.OtherScope || routeMayWork
 		default:
 			lostPorts, servesLostPorts := s.portsLostAt(peer)
-			e.Peers = append(e.Peers, recovery.Peer{
+			e.Peers = append(e.Peers, search.Peer{
 				Name:        peer.Name,
 				Attempt:     state.LastAttempt(),
 				Fit:         isFit(&state.State),

@@ -7,12 +7,12 @@ import (
 	"rhid/cluster"
 	"rhid/internal/config"
 	"rhid/internal/failover/handover"
-	"rhid/internal/failover/recovery"
+	"rhid/internal/failover/search"
 	"rhid/internal/failover/timing"
 	"rhid/services"
 )
 
-func forRecovery(w *world) recovery.Evidence {
+func forRecovery(w *world) search.Evidence {
 	e, _ := w.ForRecovery(&w.own, &w.decision)
 	w.CountServed(&e, nil)
 	return e

@@ -8,7 +8,7 @@ import (
 
 	"rhid/cluster"
 	"rhid/internal/failover/observed"
-	"rhid/internal/failover/recovery"
+	"rhid/internal/failover/search"
 	"rhid/internal/failover/timing"
 	"rhid/services"
 )
@@ -19,7 +19,7 @@ import (
 // Capability: turns.
 
 // addTurn adds to e when this node may make its attempt: how many other nodes come first, and when the routes will have settled.
-func (j judge) addTurn(e *recovery.Evidence, order *services.Decision) {
+func (j judge) addTurn(e *search.Evidence, order *services.Decision) {
 	pending := slices.DeleteFunc(j.view.Announcers(), func(peer *cluster.NodeView) bool { return !j.awaitsVerdict(peer) })
 	vip := j.vipForBackup(len(pending) > 0)
 	e.DarkHere = vip.IsValid()

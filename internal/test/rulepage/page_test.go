@@ -204,7 +204,7 @@ func TestIntroductionNamesWhatExists(t *testing.T) {
 		}
 	}
 	introduction, _ := readPage(t)
-	const packages = "failover|observed|evidence|clients|recovery|takeover|handover|rank|fitness|export|services|timing"
+	const packages = "failover|observed|evidence|clients|search|takeover|handover|rank|fitness|export|services|timing"
 	names := regexp.MustCompile("`((?:" + packages + ")\\.\\w+)`")
 	matches := names.FindAllStringSubmatch(introduction, -1)
 	if len(matches) == 0 {

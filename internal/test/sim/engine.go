@@ -21,7 +21,7 @@ import (
 	"rhid/internal/failover/delivery"
 	"rhid/internal/failover/export"
 	"rhid/internal/failover/observed"
-	"rhid/internal/failover/recovery"
+	"rhid/internal/failover/search"
 	"rhid/internal/failover/timing"
 	"rhid/internal/pathprobe"
 	"rhid/internal/report"
@@ -44,11 +44,11 @@ const (
 // It models gossip. Overrides reach every node, even across a partition.
 type engines struct {
 	w         *World
-	nodes     map[*Host]*node                        // of the hosts that are on
-	holds     map[*Host]map[string]failover.Hold     // stored across restarts
-	stepDowns map[*Host]map[string]recovery.StepDown // stored across restarts
-	paths     map[*Host][]cluster.ProbedSites        // stored across restarts
-	left      map[*Host]bool                         // the host's last daemon stopped gracefully
+	nodes     map[*Host]*node                      // of the hosts that are on
+	holds     map[*Host]map[string]failover.Hold   // stored across restarts
+	stepDowns map[*Host]map[string]search.StepDown // stored across restarts
+	paths     map[*Host][]cluster.ProbedSites      // stored across restarts
+	left      map[*Host]bool                       // the host's last daemon stopped gracefully
 	overrides []cluster.Intent
 	lamport   uint64
 	steps     int
@@ -95,7 +95,7 @@ func newEngines(w *World) Driver {
 	return &engines{
 		w: w, nodes: map[*Host]*node{}, left: map[*Host]bool{},
 		holds: map[*Host]map[string]failover.Hold{}, paths: map[*Host][]cluster.ProbedSites{},
-		stepDowns: map[*Host]map[string]recovery.StepDown{},
+		stepDowns: map[*Host]map[string]search.StepDown{},
 	}
 }
 

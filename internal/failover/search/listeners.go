@@ -1,4 +1,4 @@
-package recovery
+package search
 
 // This file covers a node on which nothing listens on one of the service's ports.
 //

@@ -8,7 +8,7 @@ import (
 	"rhid/internal/clientwatch"
 	"rhid/internal/failover/fitness"
 	"rhid/internal/failover/override"
-	"rhid/internal/failover/recovery"
+	"rhid/internal/failover/search"
 	"rhid/services"
 )
 
@@ -25,10 +25,10 @@ type attempts struct {
 	sockets socketHistory
 
 	// These are the conclusions.
-	recovery.Machine
+	search.Machine
 
-	action recovery.Action // of the current evaluation
-	undo   recovery.Undo
+	action search.Action // of the current evaluation
+	undo   search.Undo
 }
 
 // socketHistory follows this node's listening sockets while they are watched. A proxy may restart between two health checks.
@@ -65,7 +65,7 @@ func (a *attempts) observeHealth(health services.Health) {
 // advanceRecovery runs the state machine. It comes before the election, because a step-down lowers this node's fitness.
 func (s *service) advanceRecovery(asked override.Requests, shared *surroundings) {
 	a := &s.attempts
-	in := recovery.Input{
+	in := search.Input{
 		Role:      s.recoveryRole(),
 		Place:     len(s.earlierNodes()),
 		Repairs:   shared.repairs,
@@ -88,7 +88,7 @@ func (s *service) advanceRecovery(asked override.Requests, shared *surroundings)
 	in.Dropped = s.clients.decision.Dropped
 	s.addLockouts(&in)
 	in.NoListener = s.missingListener().Code != "" // askClients has just updated the listeners
-	next, action, deadline := recovery.Next(a.Machine, &in, s.view.Now)
+	next, action, deadline := search.Next(a.Machine, &in, s.view.Now)
 	if a.SteppedDown() && !next.SteppedDown() {
 		s.view.Recheck() // The earlier steps of this evaluation have still seen the step-down.
 	}
@@ -112,7 +112,7 @@ func (s *service) advanceRecovery(asked override.Requests, shared *surroundings)
 
 // addLockouts adds to the input the ports at which this host drops or refuses the clients, when no other node's probe reaches this
 // announcer. Package clients does not watch those ports.
-func (s *service) addLockouts(in *recovery.Input) {
+func (s *service) addLockouts(in *search.Input) {
 	if _, found := s.unprobedFault(); !found || in.FailedPorts != nil {
 		return
 	}
@@ -128,18 +128,18 @@ func (s *service) addLockouts(in *recovery.Input) {
 }
 
 // recoveryRole returns what this node's route is for, as of the last evaluation.
-func (s *service) recoveryRole() recovery.Role {
+func (s *service) recoveryRole() search.Role {
 	switch {
 	case !s.takeover.activeSince.IsZero() && !s.export.Undelivered(): // The export timer handles a route that no router has.
-		return recovery.Active
+		return search.Active
 	case s.act.Verdict == services.Hold && s.handover.State.IsBackup():
-		return recovery.Backup
+		return search.Backup
 	case s.act.Verdict == services.Hold && !s.plan.Degraded:
-		return recovery.Leaving
+		return search.Leaving
 	case !s.act.Announcing() && s.mayBackUp():
-		return recovery.Standby
+		return search.Standby
 	default:
-		return recovery.Bystander
+		return search.Bystander
 	}
 }
 

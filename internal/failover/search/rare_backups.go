@@ -1,4 +1,4 @@
-package recovery
+package search
 
 // This file covers a backup that is drained or stopping, and that another node of its site is to replace.
 //

@@ -1,4 +1,4 @@
-// Package recovery restores a service that some site cannot reach although its nodes are healthy. A lost probe does not say where it
+// Package search restores a service that some site cannot reach although its nodes are healthy. A lost probe does not say where it
 // went, so the nodes do not infer the cause. They try one route at a time, and keep the routes that serve the most ports.
 //
 // # Terms
@@ -40,4 +40,4 @@
 // [Input] holds what the evidence and the peers say now, and [Machine] holds what this node remembers. [Next] is a pure
 // function of both, and lists the order of the conclusions. A script is a file in internal/test/sim/testdata.
 // TestTransitionTable generates the table of all transitions in maintainers/architecture.md.
-package recovery
+package search

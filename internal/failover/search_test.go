@@ -11,7 +11,7 @@ import (
 	"rhid/cluster"
 	"rhid/internal/clientwatch"
 	"rhid/internal/failover/override"
-	"rhid/internal/failover/recovery"
+	"rhid/internal/failover/search"
 	"rhid/internal/failover/timing"
 	"rhid/internal/pathprobe"
 	"rhid/services"
@@ -121,7 +121,7 @@ func TestUnreachableNodeStepsDownUntilARepairOrCommand(t *testing.T) {
 }
 
 func TestStepDownIsStoredUntilItEnds(t *testing.T) {
-	stored := func(r *rig) (last map[string]recovery.StepDown) {
+	stored := func(r *rig) (last map[string]search.StepDown) {
 		for i := range r.effects {
 			if r.effects[i].StepDowns != nil {
 				last = maps.Clone(r.effects[i].StepDowns)

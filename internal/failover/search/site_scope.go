@@ -1,4 +1,4 @@
-package recovery
+package search
 
 // This file covers `scope: site`, with which each site elects its own active node.
 //

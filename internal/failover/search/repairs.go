@@ -1,4 +1,4 @@
-package recovery
+package search
 
 // This file says what ends a step-down. Each sign that the cause has ended is one function, and causeHasEnded lists them.
 //
