@@ -1,6 +1,7 @@
 package services
 
-// Recovery is how long clients would wait for a service, as estimated from its configuration.
+// Recovery is how long clients would wait for a service, as estimated from its configuration. It is an estimate of outages,
+// and keeps its name because that is released.
 type Recovery struct {
 	FailedCheck Outage `json:"failed_check"` // the service fails, and its host goes on running
 	SilentHost  Outage `json:"silent_host"`  // the host stops, and its routers keep their carrier

@@ -196,7 +196,7 @@ type Effect struct {
 
 	NoQuorum bool `json:"no_quorum,omitempty"` // a standby could serve it, but partition: quorum forbids the takeover
 
-	Recovery *Recovery `json:"recovery,omitempty"` // of a service that moves; filled in by callers that have the configuration
+	Recovery *Recovery `json:"recovery,omitempty"` // the estimated outage of a service that moves; set by callers with the configuration
 
 	Blocked []string `json:"blocked,omitempty"` // a sentence for each node of After that standby probes have found blocked
 	NoRoom  []string `json:"no_room,omitempty"` // a sentence for each limit of HAProxy that the moves would reach

@@ -9,7 +9,7 @@ import (
 )
 
 // This file has the rules for backup routes. A standby announces one, at a worse rank, when its site is cut off from
-// the active node. Package recovery chooses the moment, and package handover keeps the route.
+// the active node. Package search chooses the moment, and package handover keeps the route.
 //
 // Capability: backup routes.
 
@@ -63,7 +63,7 @@ func (s *service) leavesFailoverToPeer() (hasSuccessor bool) {
 
 // withdrawsFailedBackup decides whether a node that is not elected withdraws its route without a handover.
 //
-// The node withdraws at once when package recovery has found that the node's route, which already has the worst rank, serves nobody.
+// The node withdraws at once when package search has found that the node's route, which already has the worst rank, serves nobody.
 //
 // Without this rule, a backup route into a black hole would stay, and hide the route of a node that can serve.
 //

@@ -81,7 +81,7 @@ func (ev CheckTimedOut) apply(e *Engine) {
 	}
 }
 
-// askClients compares the probe results with the clients' traffic, and returns the evidence from which package recovery decides on a
+// askClients compares the probe results with the clients' traffic, and returns the evidence from which package search decides on a
 // step-down or a backup route. The argument `watching` means that this host can watch its clients' traffic.
 func (s *service) askClients(watching bool) (e search.Evidence) {
 	c := &s.clients
@@ -93,7 +93,7 @@ func (s *service) askClients(watching bool) (e search.Evidence) {
 	disturbed := s.evidence.HasLoss() || !s.attempts.Idle() || c.mode == clientwatch.Packets || failsUnprobed
 	disturbed = disturbed || s.evidence.FailsSomeFlows()
 	if disturbed {
-		e, suspected = s.evidence.ForRecovery(own, &s.plan)
+		e, suspected = s.evidence.ForSearch(own, &s.plan)
 	}
 
 	// 2. Evaluate the clients at the VIPs whose probes are lost.
@@ -125,7 +125,7 @@ func (s *service) askClients(watching bool) (e search.Evidence) {
 	s.trackUndisputedLoss(situation.Losses)
 	s.adjustWatch(own, &situation, listenersMatter)
 
-	// 6. Count the ports that work, by which the recovery compares the attempts of the nodes.
+	// 6. Count the ports that work, by which the search compares the attempts of the nodes.
 	if disturbed {
 		s.evidence.CountServed(&e, c.published.Evidence)
 	}

@@ -60,7 +60,7 @@ func (s *service) observe(shared *surroundings) {
 	// 7. Evaluate the standby probes, compare lost probes with the clients' traffic, and conclude whether to step down or to try a backup
 	// route.
 	s.updateBlocked()
-	s.advanceRecovery(asked, shared)
+	s.advanceSearch(asked, shared)
 
 	// 8. Take the service back if the successor has stepped down.
 	s.undoFailedMove(asked.Move)

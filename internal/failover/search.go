@@ -12,12 +12,12 @@ import (
 	"rhid/services"
 )
 
-// This file connects package recovery to the engine. That package restores a service that some site cannot reach although its health checks
+// This file connects package search to the engine. That package restores a service that some site cannot reach although its health checks
 // pass: the nodes step down and are tried in turn, and the best node is the last resort.
 //
 // Capability: step-down.
 
-// attempts is the state of package recovery for one service: this node's step-down, and its attempts to restore the service.
+// attempts is the state of package search for one service: this node's step-down, and its attempts to restore the service.
 type attempts struct {
 	// These are the facts.
 	health  services.Health // the last result of the health checks
@@ -62,11 +62,11 @@ func (a *attempts) observeHealth(health services.Health) {
 	a.health = health
 }
 
-// advanceRecovery runs the state machine. It comes before the election, because a step-down lowers this node's fitness.
-func (s *service) advanceRecovery(asked override.Requests, shared *surroundings) {
+// advanceSearch runs the state machine. It comes before the election, because a step-down lowers this node's fitness.
+func (s *service) advanceSearch(asked override.Requests, shared *surroundings) {
 	a := &s.attempts
 	in := search.Input{
-		Role:      s.recoveryRole(),
+		Role:      s.searchRole(),
 		Place:     len(s.earlierNodes()),
 		Repairs:   shared.repairs,
 		LinkWorks: s.evidence.LinkWorks(),
@@ -127,8 +127,8 @@ func (s *service) addLockouts(in *search.Input) {
 	}
 }
 
-// recoveryRole returns what this node's route is for, as of the last evaluation.
-func (s *service) recoveryRole() search.Role {
+// searchRole returns what this node's route is for, as of the last evaluation.
+func (s *service) searchRole() search.Role {
 	switch {
 	case !s.takeover.activeSince.IsZero() && !s.export.Undelivered(): // The export timer handles a route that no router has.
 		return search.Active
@@ -147,7 +147,7 @@ func (s *service) recoveryRole() search.Role {
 //
 // The node withdraws while it waits for gossip after a loss of contact (see mustListen), and while it gives back a service that it has only
 // just taken (see undoesTakeover). It also withdraws in three cases in which its route would hide a better route. First, an unheard node
-// reports in its routed answers that it can serve. Second, package recovery is testing whether the routers have another route that works.
+// reports in its routed answers that it can serve. Second, package search is testing whether the routers have another route that works.
 // Third, this node's router forwards nothing, and another site is active. In these three cases, this node announces again if the other
 // route fails too.
 //
@@ -175,7 +175,7 @@ func (s *service) withholdLastResort(d *services.Decision) (withheld bool) {
 	return true
 }
 
-// published returns this node's part in a recovery, or nil. It also describes a step-down from before a restart.
+// published returns this node's part in a search, or nil. It also describes a step-down from before a restart.
 func (a *attempts) published() *cluster.Attempt {
 	if a.Idle() {
 		return nil

@@ -43,7 +43,7 @@ type serviceLedger struct {
 type probeLoss struct {
 	sighting
 	unverified bool // it may not have affected clients
-	brief      bool // it ended before it was confirmed, so it was no part of a recovery
+	brief      bool // it ended before it was confirmed, so it was no part of a search
 }
 
 func newLedger(since time.Time) *ledger {

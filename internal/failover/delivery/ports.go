@@ -54,12 +54,12 @@ type siteView struct {
 
 	mayReachSilentNode bool
 	spreadsFlows       bool // The routers may divide the traffic between several active nodes.
-	inOutage           bool // The VIP has been found unreachable, and the recovery has not ended yet.
+	inOutage           bool // The VIP has been found unreachable, and the search has not ended yet.
 }
 
 // Evidence returns the state of each port of each VIP, as seen from each site, with the observation that shows the state. The field Detail
 // stays empty. The argument `paths` is the result of [Reports.Paths]. The argument inOutage means that the VIP has been found unreachable,
-// and that the recovery has not ended yet.
+// and that the search has not ended yet.
 func (r Reports) Evidence(paths control.Paths, inOutage bool) (all []control.Evidence) {
 	witnesses := r.Live
 	for i := range paths {
@@ -84,7 +84,7 @@ func (r Reports) Evidence(paths control.Paths, inOutage bool) (all []control.Evi
 }
 
 // continueOutage marks a port as down if nothing shows that it works. It runs during an outage, which goes on until a probe or a client
-// succeeds. Otherwise the outage would seem to end between two attempts of a recovery, when no loss is confirmed. If some ports worked in
+// succeeds. Otherwise the outage would seem to end between two attempts of a search, when no loss is confirmed. If some ports worked in
 // an earlier attempt, the outage goes on as a partial outage.
 func continueOutage(all []control.Evidence, witnesses []Witness) {
 	if ClientsOverruleProbes(all) || slices.ContainsFunc(all, func(e control.Evidence) bool { return e.Fails() }) {
@@ -107,7 +107,7 @@ func continueOutage(all []control.Evidence, witnesses []Witness) {
 	}
 }
 
-// hasPartlyWorked reports whether some ports worked during a failed attempt of the present recovery.
+// hasPartlyWorked reports whether some ports worked during a failed attempt of the present search.
 func hasPartlyWorked(witnesses []Witness) bool {
 	return slices.ContainsFunc(witnesses, func(w Witness) bool { return w.State.LastAttempt().Served > 0 })
 }
@@ -310,7 +310,7 @@ func (v *siteView) silentFailure(p port) control.Evidence {
 	case v.anyProbes(p, refused):
 		down.Basis = control.BasisPortRefused
 		down.Cause = alarm.CauseNoListener
-	case v.inOutage && v.hasUnconfirmedLoss(p): // Each attempt of a recovery has to confirm the loss again.
+	case v.inOutage && v.hasUnconfirmedLoss(p): // Each attempt of a search has to confirm the loss again.
 		down.State = DownIf(!hasPartlyWorked(v.all))
 		down.Basis = control.BasisProbesLost
 	default:

@@ -1,5 +1,5 @@
 // Package evidence draws conclusions from the facts in package observed: whose route is in the routers, and whether lost probes mean that
-// clients fail. It changes no route. The later stages get the conclusions from the methods ForClients, ForRecovery, ForHandover and
+// clients fail. It changes no route. The later stages get the conclusions from the methods ForClients, ForSearch, ForHandover and
 // ForTakeover. maintainers/rules.md lists all rules, and explains the terms.
 //
 // The strongest evidence is that clients are served. Then come a service probe, a path probe, and a hint from BGP or

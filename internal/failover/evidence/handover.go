@@ -19,7 +19,7 @@ import (
 // Capability: handover.
 
 // ForHandover summarises the evidence for a node that is not elected. The summary is empty for a standby that has no reason to announce a
-// backup route, which is the usual case. The argument backUp is true if package recovery asks for a backup route.
+// backup route, which is the usual case. The argument backUp is true if package search asks for a backup route.
 func (s *Service) ForHandover(own *Own, d *services.Decision, backUp bool, exportTimeout func() time.Duration) (e handover.Evidence) {
 	j := judge{s, own}
 	if own.Handover == handover.Standby {

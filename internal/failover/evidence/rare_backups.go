@@ -18,7 +18,7 @@ import (
 // Capability: rare backups.
 
 // lossToBackUp returns the VIP that this standby should announce a backup route for, if any. The argument itsTurn is true if package
-// recovery asks for a backup route, because of an outage.
+// search asks for a backup route, because of an outage.
 func (j judge) lossToBackUp(d *services.Decision, itsTurn bool, exportTimeout func() time.Duration) handover.Loss {
 	if itsTurn {
 		return handover.Loss{VIP: j.vipForBackup(false)}

@@ -13,13 +13,13 @@ import (
 	"rhid/services"
 )
 
-// This file merges the reports of all nodes for package recovery: is a site dark, and may this node's route be the cause?
+// This file merges the reports of all nodes for package search: is a site dark, and may this node's route be the cause?
 //
 // Capability: step-down.
 
-// ForRecovery returns the evidence for package recovery, and the VIPs whose loss this node's route may cause. The argument `order` is the
+// ForSearch returns the evidence for package search, and the VIPs whose loss this node's route may cause. The argument `order` is the
 // result of the last election.
-func (s *Service) ForRecovery(own *Own, order *services.Decision) (e search.Evidence, suspected []netip.Prefix) {
+func (s *Service) ForSearch(own *Own, order *services.Decision) (e search.Evidence, suspected []netip.Prefix) {
 	j := judge{s, own}
 	anyMayBeDark := false
 	e.Reached = true

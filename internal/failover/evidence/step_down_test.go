@@ -12,8 +12,8 @@ import (
 	"rhid/services"
 )
 
-func forRecovery(w *world) search.Evidence {
-	e, _ := w.ForRecovery(&w.own, &w.decision)
+func forSearch(w *world) search.Evidence {
+	e, _ := w.ForSearch(&w.own, &w.decision)
 	w.CountServed(&e, nil)
 	return e
 }
@@ -36,7 +36,7 @@ func TestFaultOfOwnRoute(t *testing.T) {
 	const from = "10.255.0.10/32 was unreachable here from "
 	none := fault{}
 	check(t, func(w *world) fault {
-		f := forRecovery(w).Fault
+		f := forSearch(w).Fault
 		return fault{f.Reason, f.Arrived, !f.CertainAt.IsZero()}
 	},
 		when("at rest", none, longActive, says("a2", reaching("a1"))),
@@ -58,7 +58,7 @@ func TestFaultOfOwnRoute(t *testing.T) {
 
 func TestDarkSiteThatAHandoverMayReach(t *testing.T) {
 	dark := inTurn(longActive, says("a2", reaching("a1")), uplinkUp("b1"), says("b1", confirms))
-	check(t, func(w *world) bool { return forRecovery(w).Unreached != "" },
+	check(t, func(w *world) bool { return forSearch(w).Unreached != "" },
 		when("a path leads there", true, dark),
 		when("none does", false, dark, uplinkDown("b1")),
 		when("its router forwards nothing", false, dark, says("b1", finds(cluster.Path{Unreachable: true}))),
@@ -78,7 +78,7 @@ func TestServedPorts(t *testing.T) {
 		Works, Dark bool
 	}
 	both := inTurn(steady("a2"), says("b1", reaching("a2")))
-	check(t, func(w *world) count { e := forRecovery(w); return count{e.Served, e.SiteServed, e.Works, e.Dark} },
+	check(t, func(w *world) count { e := forSearch(w); return count{e.Served, e.SiteServed, e.Works, e.Dark} },
 		when("no result", count{}, fromNothing),
 		when("both sites", count{2, 1, true, false}, both),
 		when("one node of a site decides", count{1, 0, false, true}, both, says("a3", confirms)),
@@ -95,7 +95,7 @@ func TestBackupRouteCouldDrawTheProbes(t *testing.T) {
 	closedAt := func(node string) step {
 		return inTurn(steady(node), connect(node), portClosed(node), wait(timing.LossConfirm))
 	}
-	check(t, func(w *world) bool { return forRecovery(w).DarkHere },
+	check(t, func(w *world) bool { return forSearch(w).DarkHere },
 		when("a port is lost in another site", true, closedAt("b1")),
 		when("… at the active node of this one", false, closedAt("a2")),
 	)
@@ -104,7 +104,7 @@ func TestBackupRouteCouldDrawTheProbes(t *testing.T) {
 func TestAttemptsThatComeFirst(t *testing.T) {
 	cutOff := inTurn(steady("b2"), says("b2", reaching("b2")), outage)
 	allDark := inTurn(says("a3", confirms), outage)
-	check(t, func(w *world) int { return forRecovery(w).Ahead },
+	check(t, func(w *world) int { return forSearch(w).Ahead },
 		when("none", 0, cutOff),
 		when("earlier standbys that agree", 2, cutOff, says("b1", losing), says("a3", losing)),
 		when("… but not one that has been tried", 0, cutOff, says("a3", losing, tried)),
@@ -126,7 +126,7 @@ func TestAttemptsThatComeFirst(t *testing.T) {
 
 func TestWhenResultsCount(t *testing.T) {
 	wantsWait := func(w *world) time.Duration {
-		at := forRecovery(w).SettledAt
+		at := forSearch(w).SettledAt
 		if at.IsZero() {
 			return -1
 		}
@@ -150,7 +150,7 @@ func TestWhenResultsCount(t *testing.T) {
 		when("… but not for a node that gets its packets", time.Duration(0),
 			announces("b1"), steady("a2"), says("a2", reaching("a2")), outage, dies("b1")),
 	)
-	check(t, func(w *world) time.Duration { return forRecovery(w).ConvergedAt.Sub(w.node.Now) },
+	check(t, func(w *world) time.Duration { return forSearch(w).ConvergedAt.Sub(w.node.Now) },
 		when("BGP", 35*time.Second, active),
 		when("a longer convergence_time", 90*time.Second,
 			configured(func(c *config.Config) { c.Cluster.ConvergenceTime = 90 * time.Second }), active),
@@ -165,7 +165,7 @@ func TestFitPeers(t *testing.T) {
 		s.Code = services.CodeCutOff
 	}
 	retrying := func(s *cluster.ServiceState) { s.Retrying = true }
-	check(t, func(w *world) bool { return forRecovery(w).Peers[0].Fit },
+	check(t, func(w *world) bool { return forSearch(w).Peers[0].Fit },
 		when("ready", true, fromNothing),
 		when("cut off", true, says("a2", cutOff)),
 		when("stepped down", false, says("a2", stepsDown)),

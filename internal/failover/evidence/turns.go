@@ -14,7 +14,7 @@ import (
 )
 
 // The nodes make one attempt at a time, without a leader. This file counts from gossip how many attempts come before
-// this node's. Package recovery waits one Turn, 0.5 s, for each.
+// this node's. Package search waits one Turn, 0.5 s, for each.
 //
 // Capability: turns.
 

@@ -15,7 +15,7 @@ import (
 
 // standby decides when a standby announces a backup route.
 //
-// In an outage, the standby announces at the worst rank as soon as recovery.offerBackupRoute asks for a backup route, because that rule has
+// In an outage, the standby announces at the worst rank as soon as search.offerBackupRoute asks for a backup route, because that rule has
 // already waited for this node's turn. If a backup route is needed for a rarer reason, such as a cold start, the standby first waits one
 // Turn (500 ms) for each standby that comes before it. The first backup route normally ends the loss, so the other standbys never announce.
 //

@@ -39,7 +39,7 @@ type partialFailure struct {
 func (t *transition) trackLoss() {
 	remembersFailure := t.SteppedDown() || t.AwaitsProbes || !t.partial.seenAt.IsZero()
 	// While no node has a route, no probe counts as lost, so the service must also be seen to work. That is not required if this node takes no
-	// part in a recovery (Idle), because the Input then has no evidence unless some probes are lost.
+	// part in a search (Idle), because the Input then has no evidence unless some probes are lost.
 	passing := !t.in.ProbesLost && (t.in.Works || t.Idle())
 	t.clock.TrackSince(&t.seen.passingSince, remembersFailure && passing)
 	if t.probesPass() {

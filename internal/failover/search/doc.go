@@ -3,6 +3,7 @@
 //
 // # Terms
 //
+//   - A search is the series of attempts by which the nodes look for routes that work. The status calls it `recovery`, a released name.
 //   - A site is dark when its nodes have lost their probes of the service for loss_time (2 s by default).
 //   - An attempt is one node's route while it is under test, as the active node's route or as a backup route.
 //     The attempt fails if a loss goes on that this route may cause. Its result is the number of ports that worked.

@@ -12,7 +12,7 @@ type Role uint8
 
 // The roles. Their order matters: in the role Leaving and in every later role, the node has a route that can be tested.
 const (
-	// Bystander is a node that cannot take part in a recovery: it is unhealthy, it has no router, or its route is tentative.
+	// Bystander is a node that cannot take part in a search: it is unhealthy, it has no router, or its route is tentative.
 	Bystander Role = iota
 	// Standby is a node that has no route, and could announce one.
 	Standby

@@ -20,7 +20,7 @@ type StepDown struct {
 	VIP netip.Prefix `json:"vip,omitzero"`
 }
 
-// Machine is this node's part in the recovery of one service. The zero value is that of a node that has not failed. The field `seen` holds
+// Machine is this node's part in the search of one service. The zero value is that of a node that has not failed. The field `seen` holds
 // observations, and all other fields hold conclusions.
 type Machine struct {
 	// StepDown says whether this node has stepped down, and why.
@@ -50,7 +50,7 @@ type Machine struct {
 
 // history is what this node has observed or done, and when. The rules draw their conclusions from the history and from the Input.
 type history struct {
-	worksSince    time.Time // Since when Evidence.Works has been true, while this node took part in a recovery.
+	worksSince    time.Time // Since when Evidence.Works has been true, while this node took part in a search.
 	passingSince  time.Time // Since when no probes have been lost, while this node remembered a failure.
 	unservedSince time.Time // Since when no port has worked in this site, while Attempt.Uncovers was true.
 
@@ -73,7 +73,7 @@ type history struct {
 // SteppedDown reports whether this node has stepped down, so that it can be elected only as the last resort.
 func (m *Machine) SteppedDown() bool { return m.StepDown.Reason != "" }
 
-// Idle reports whether this node has no part in a recovery, so that only a new loss can cause a transition.
+// Idle reports whether this node has no part in a search, so that only a new loss can cause a transition.
 func (m *Machine) Idle() bool { return !m.SteppedDown() && m.Attempt == cluster.Attempt{} }
 
 // Action is what the engine must do after a transition, besides updating this node's fitness.

@@ -182,7 +182,7 @@ func TestTransitionTable(t *testing.T) {
 	before, rest, found := strings.Cut(string(page), heading)
 	documented, after, _ := strings.Cut(rest, "\n\n")
 	if err != nil || !found {
-		t.Fatalf("%s has no table of the recovery: %v", architecturePage, err)
+		t.Fatalf("%s has no table of the search: %v", architecturePage, err)
 	}
 	if *update {
 		if err := os.WriteFile(architecturePage, []byte(before+table+"\n"+after), 0o600); err != nil {

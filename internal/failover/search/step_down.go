@@ -109,7 +109,7 @@ func (t *transition) endOutage() {
 	}
 }
 
-// forgetFailure ends this node's part in the recovery. If that ends a step-down, a hold-down follows.
+// forgetFailure ends this node's part in the search. If that ends a step-down, a hold-down follows.
 func (t *transition) forgetFailure() {
 	t.action.HoldDown = t.SteppedDown()
 	partial := t.partial

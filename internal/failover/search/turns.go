@@ -11,7 +11,7 @@ import (
 //
 // Capability: turns.
 
-// isTurn decides when this node may take its next step in a recovery, such as a step-down or a backup route.
+// isTurn decides when this node may take its next step in a search, such as a step-down or a backup route.
 //
 // The node waits until the routes have settled, and then one Turn (0.5 s) for each attempt that comes before its own. The node starts
 // waiting again when any route changes, when its next step becomes a different one, and when fewer attempts come before its own. So only

@@ -107,7 +107,7 @@ const (
 	GuardQueueRetry = 200 * time.Millisecond
 )
 
-// These durations are for takeovers and recovery.
+// These durations are for takeovers and the search.
 const (
 	// StaleRouteMargin is how long after its hold time a router may take to remove a silent node's route.
 	StaleRouteMargin = time.Second

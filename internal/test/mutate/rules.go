@@ -15,7 +15,7 @@ type rule struct{ script, file, code, broken string }
 // A rule that names a random test is so basic that random faults must find its absence too.
 //
 //nolint:gochecknoglobals // a constant table
-var rules = slices.Concat(evidenceRules, recoveryRules, handoverRules, engineRules, tableRules)
+var rules = slices.Concat(evidenceRules, searchRules, handoverRules, engineRules, tableRules)
 
 // breakRules adds the switches of a file's rules, and describes each in mutants.
 func breakRules(path, source string, mutants []mutant) (string, error) {

@@ -1,7 +1,7 @@
 package main
 
-// recoveryRules are the rules of the packages clients, recovery and takeover.
-var recoveryRules = []rule{
+// searchRules are the rules of the packages clients, search and takeover.
+var searchRules = []rule{
 	{"clients-outrank-probes", "clients/decide.go", "d.Proven = true", "$; if OFF { d.Stays, d.Serves, d.Proven = false, false, false }"},
 	{"new-connections-fail", "clients/facts.go", "f.failedAttempts.add(now, ignored)", "if !OFF { $ }"},
 	{"first-ignored-client-decides", "clients/facts.go", "ignored && !w.hasWorked", "!OFF && $"},

@@ -47,7 +47,7 @@ func TestServicesFollowTheirServers(t *testing.T) {
 	for _, protocol := range []banklab.Protocol{banklab.BGP, banklab.OSPF} {
 		t.Run(string(protocol), func(t *testing.T) {
 			l := startServerLab(t, protocol)
-			plan := l.plannedRecovery("node:lb-bj-1", "atm")
+			plan := l.plannedOutages("node:lb-bj-1", "atm")
 			refusalLimit := time.Duration(plan.RefusingServers.TotalMS) * time.Millisecond
 			silenceLimit := time.Duration(plan.SilentServers.TotalMS) * time.Millisecond
 			t.Logf("the plan says %v for a refusal, and %v for silence", refusalLimit, silenceLimit)
@@ -89,8 +89,8 @@ func startServerLab(t *testing.T, protocol banklab.Protocol) *serverLab {
 	return l
 }
 
-// plannedRecovery returns the waits that `rhid plan` now promises for a service, if the subject fails.
-func (l *serverLab) plannedRecovery(subject, service string) *services.Recovery {
+// plannedOutages returns the waits that `rhid plan` now promises for a service, if the subject fails.
+func (l *serverLab) plannedOutages(subject, service string) *services.Recovery {
 	l.t.Helper()
 	var outlooks []services.Outlook
 	out, planErr := l.Node("lb-bj-1").Run("rhid", "plan", "--fail", subject, "-o", "json") // It exits 1 if another service would be lost.
@@ -265,7 +265,7 @@ func (l *serverLab) keepOnlyBeijingsNodesAndShanghaisServers() {
 	time.Sleep(moveTime)
 	limits := map[string]time.Duration{}
 	for _, service := range []string{"atm", "esign"} {
-		limits[service] = time.Duration(l.plannedRecovery("site:shanghai", service).SilentHost.TotalMS) * time.Millisecond
+		limits[service] = time.Duration(l.plannedOutages("site:shanghai", service).SilentHost.TotalMS) * time.Millisecond
 	}
 	l.t.Logf("the plan for Shanghai's silent hosts says %v", limits)
 	for _, node := range []string{"lb-sh-1", "lb-sh-2"} {
