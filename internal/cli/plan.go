@@ -95,7 +95,7 @@ func foreseeIn(cfg *config.Config, in services.Inputs, names []string) (services
 	before := services.SteadyState(in)
 	after := services.Simulate(in, failures...)
 	outlook := services.Compare(names, before, after)
-	cfg.AddRecovery(&outlook, nil)
+	cfg.AddOutageEstimates(&outlook, nil)
 	for _, effect := range outlook.Services {
 		if effect.Recovery != nil && effect.Recovery.SilentHost.ByProbes {
 			effect.Recovery.SilentHost.DetectedBy += ", if the routers forward them"
@@ -171,7 +171,7 @@ func printEachOutlook(p page, all []services.Outlook, harmful []string) {
 		effects = append(effects, o.Services...)
 		printOutlook(p, keepChanges(o))
 	}
-	printRecovery(p, effects)
+	printOutageEstimates(p, effects)
 }
 
 // keepChanges returns an outlook without the expected outages, and without the services and names that it does not affect.
@@ -236,7 +236,7 @@ func printOutlook(w page, o services.Outlook) {
 	} else if len(rows)+len(o.Changes)+len(o.Full) == 0 {
 		fmt.Fprintln(w, "no service moves, and nothing changes on this host")
 	}
-	printRecovery(w, o.Services)
+	printOutageEstimates(w, o.Services)
 	printNameEffects(w, o.Names)
 	printStrandedFamilies(w, o.Names)
 	for i := range o.Groups {
@@ -257,9 +257,9 @@ func printStrandedFamilies(w page, effects []services.NameEffect) {
 	}
 }
 
-// printRecovery shows each distinct estimate of the outage once, with the services that it applies to. Estimates that
+// printOutageEstimates shows each distinct estimate of the outage once, with the services that it applies to. Estimates that
 // differ only in the name of their health check count as one, unless the output is wide.
-func printRecovery(w page, effects []services.Effect) {
+func printOutageEstimates(w page, effects []services.Effect) {
 	type estimate struct {
 		services.Recovery
 

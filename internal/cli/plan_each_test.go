@@ -72,8 +72,8 @@ func TestPlanExitsWithOneIfTheStandbyCannotTakeTheClients(t *testing.T) {
 
 func TestPlanGivesEqualTimersOnce(t *testing.T) {
 	moves := func(name string, totalMS int64) services.Outlook {
-		recovery := &services.Recovery{FailedCheck: services.Outage{TotalMS: totalMS, DetectedBy: "check " + name}}
-		return services.Outlook{Fail: []string{"node:a"}, Services: []services.Effect{{Service: name, Moves: true, Recovery: recovery}}}
+		outages := &services.Recovery{FailedCheck: services.Outage{TotalMS: totalMS, DetectedBy: "check " + name}}
+		return services.Outlook{Fail: []string{"node:a"}, Services: []services.Effect{{Service: name, Moves: true, Recovery: outages}}}
 	}
 	var out strings.Builder
 	all := []services.Outlook{moves("atm", 4300), moves("pos", 4300), moves("atm", 4300), moves("slow", 9000)}

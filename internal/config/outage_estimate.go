@@ -59,13 +59,13 @@ func (c *Config) CanDisplace(s *Service, from, to string) bool {
 	return winsOverBGP && winsOverOSPF
 }
 
-// Recovery estimates how long clients wait when a service moves from one node to another.
-func (c *Config) Recovery(s *Service, from, to string) services.Recovery {
-	r := services.Recovery{FailedCheck: c.failedCheckRecovery(s), SilentHost: c.silentHostRecovery(s, from, to)}
+// EstimateOutages estimates how long clients wait when a service moves from one node to another.
+func (c *Config) EstimateOutages(s *Service, from, to string) services.Recovery {
+	r := services.Recovery{FailedCheck: c.failedCheckOutage(s), SilentHost: c.silentHostOutage(s, from, to)}
 	if slices.ContainsFunc(c.Leaves(s), watchesExit) {
 		r.ProxyExit = newOutage(0, "watch_exit", "")
 	}
-	r.RefusingServers, r.SilentServers = c.failedServersRecovery(s)
+	r.RefusingServers, r.SilentServers = c.failedServersOutages(s)
 	if s.HasVia(ViaKernel) && !s.DNSOnly() { // A node that has just changed its route may not change it again yet.
 		r.AfterMoveMS = c.Kernel.Spacing.Milliseconds()
 	}
@@ -77,9 +77,9 @@ func watchesExit(leaf Leaf) bool {
 	return canWatch && options.WatchesExit()
 }
 
-// AddRecovery estimates the outage of each service that moves in an outlook. The set unverified has the services
+// AddOutageEstimates estimates the outage of each service that moves in an outlook. The set unverified has the services
 // whose path probes get no answer.
-func (c *Config) AddRecovery(outlook *services.Outlook, unverified map[string]bool) {
+func (c *Config) AddOutageEstimates(outlook *services.Outlook, unverified map[string]bool) {
 	parts := c.Parts()
 	byName := map[string]*Service{}
 	for i := range parts {
@@ -92,7 +92,7 @@ func (c *Config) AddRecovery(outlook *services.Outlook, unverified map[string]bo
 			continue
 		}
 		s := byName[e.Service]
-		e.Recovery = new(c.Recovery(s, e.Before[left], e.After[0]))
+		e.Recovery = new(c.EstimateOutages(s, e.Before[left], e.After[0]))
 		if unverified[s.Name] || unverified[s.Of()] {
 			e.Recovery.SilentHost = c.SilentHostWithoutProbes(s, e.Before[left], e.After[0])
 		}
@@ -106,8 +106,8 @@ func (c *Config) AddRecovery(outlook *services.Outlook, unverified map[string]bo
 func (c *Config) SilentHostWithoutProbes(s *Service, from, to string) services.Outage {
 	without := *c
 	without.Cluster.PathProbes = false
-	configured := c.silentHostRecovery(s, from, to)
-	actual := without.silentHostRecovery(s, from, to)
+	configured := c.silentHostOutage(s, from, to)
+	actual := without.silentHostOutage(s, from, to)
 	if actual.TotalMS <= configured.TotalMS {
 		return configured
 	}
@@ -137,7 +137,7 @@ func (r routeReplacement) withBFD(detection time.Duration) routeReplacement {
 	return r
 }
 
-func (c *Config) silentHostRecovery(s *Service, from, to string) services.Outage {
+func (c *Config) silentHostOutage(s *Service, from, to string) services.Outage {
 	heartbeat := c.Cluster.heartbeatTime()
 	if s.DNSOnly() {
 		return newOutage(heartbeat, "the heartbeat"+dnsCacheNote, "lower the TTL of its names")

@@ -34,9 +34,9 @@ func failureTime(check *Check) (longest time.Duration, rule string) {
 	return longest, fmt.Sprintf("%d failures %s apart", failures, t.FastInterval)
 }
 
-// failedCheckRecovery estimates the outage after a failed health check. It assumes that the slowest active check is
+// failedCheckOutage estimates the outage after a failed health check. It assumes that the slowest active check is
 // the one to notice.
-func (c *Config) failedCheckRecovery(s *Service) services.Outage {
+func (c *Config) failedCheckOutage(s *Service) services.Outage {
 	slowest := time.Duration(0)
 	by := "its passive checks, once they have seen enough traffic"
 	for _, leaf := range c.Leaves(s) {
@@ -55,9 +55,9 @@ func (c *Config) failedCheckRecovery(s *Service) services.Outage {
 	return newOutage(slowest, by, "lower the check's interval, fast_interval, timeout or fall")
 }
 
-// failedServersRecovery estimates the outages when the last server behind HAProxy refuses connections, or goes silent.
+// failedServersOutages estimates the outages when the last server behind HAProxy refuses connections, or goes silent.
 // They are zero for a service without a haproxy check. Backup servers end the outage sooner, but rhid's file does not show them.
-func (c *Config) failedServersRecovery(s *Service) (refusing, silent services.Outage) {
+func (c *Config) failedServersOutages(s *Service) (refusing, silent services.Outage) {
 	for _, leaf := range c.Leaves(s) {
 		options, asksHAProxy := leaf.Check.Options.(interface{ WatchesServers() bool })
 		if !asksHAProxy {

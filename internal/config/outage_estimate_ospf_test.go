@@ -46,7 +46,7 @@ func TestRecoveryAfterSilentOSPFHost(t *testing.T) {
 	} {
 		cfg := mustParse(t, tt.text)
 		s := &cfg.Services[0]
-		got := cfg.Recovery(s, s.Order[0], s.Order[1]).SilentHost
+		got := cfg.EstimateOutages(s, s.Order[0], s.Order[1]).SilentHost
 		displaces := cfg.DisplacesOverOSPF(s, s.Order[0], s.Order[1])
 		warning := cfg.Written.Warnings.Error()
 		warns := strings.Contains(warning, "dead interval of")
@@ -65,7 +65,7 @@ func TestRecoveryAfterTwoSilentOSPFHostsOfOneLAN(t *testing.T) {
 		outlook := services.Outlook{
 			Fail: strings.Fields(failures), Services: []services.Effect{{Service: "atm", Before: []string{"a1"}, After: []string{"b1"}}},
 		}
-		cfg.AddRecovery(&outlook, nil)
+		cfg.AddOutageEstimates(&outlook, nil)
 		if got := outlook.Services[0].Recovery.SilentHost.TotalMS; got != want {
 			t.Errorf("%s: got %d ms, want %d", failures, got, want)
 		}

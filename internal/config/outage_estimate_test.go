@@ -46,7 +46,7 @@ func TestRecoveryAfterSilentHost(t *testing.T) {
 		{strings.Replace(iBGPInTwoASes, "name: a,", "name: a, "+prepends+",", 1), 9500, "iBGP carries no prepends"},
 	} {
 		cfg := mustParse(t, tt.text)
-		got := cfg.Recovery(&cfg.Services[0], "a1", "b1").SilentHost
+		got := cfg.EstimateOutages(&cfg.Services[0], "a1", "b1").SilentHost
 		warning := cfg.Written.Warnings.Error()
 		if got.TotalMS != tt.totalMS || !strings.Contains(warning, tt.warning) || (warning == "") != (tt.warning == "") {
 			t.Errorf("%s\ngot %+v and %q, want %d ms and %q", tt.text, got, warning, tt.totalMS, tt.warning)
@@ -58,7 +58,7 @@ func TestPlanDoesNotRelyOnUnansweredProbes(t *testing.T) {
 	cfg := mustParse(t, pairText("", "", "asn: 65000", ""))
 	for unverified, want := range map[bool]int64{false: 2500, true: 9500} {
 		outlook := services.Outlook{Services: []services.Effect{{Service: "atm", Before: []string{"a1"}, After: []string{"b1"}}}}
-		cfg.AddRecovery(&outlook, map[string]bool{"atm": unverified})
+		cfg.AddOutageEstimates(&outlook, map[string]bool{"atm": unverified})
 		if got := outlook.Services[0].Recovery.SilentHost; got.TotalMS != want {
 			t.Errorf("unverified %t: got %+v, want %d ms", unverified, got, want)
 		}
@@ -73,7 +73,7 @@ func TestRecoveryIncludesEveryPartOfTheDetection(t *testing.T) {
 		haproxy + ", watch_servers: true": {4300, 1700, 4750},
 	} {
 		cfg := mustParse(t, strings.Replace(pairText("", "", "asn: 65000", ""), `type: tcp, address: "self:1", watch_backlog: true`, check, 1))
-		r := cfg.Recovery(&cfg.Services[0], "a1", "b1")
+		r := cfg.EstimateOutages(&cfg.Services[0], "a1", "b1")
 		if got := [3]int64{r.FailedCheck.TotalMS, r.RefusingServers.TotalMS, r.SilentServers.TotalMS}; got != want {
 			t.Errorf("%s: got %v, want %v", check, got, want)
 		}
@@ -84,7 +84,8 @@ func TestRecoveryAfterFailedCheck(t *testing.T) {
 	const slow = "type: tcp, interval: 5s, fast_interval: 1s, timeout: 900ms, fall: 4"
 	text := strings.Replace(pairText("", "", "asn: 65000", ""), "type: tcp", slow, 1)
 	cfg := mustParse(t, text)
-	if got := cfg.Recovery(&cfg.Services[0], "a1", "b1").FailedCheck; got.DetectionMS < 8900 || got.DetectionMS > 9900 || got.Advice == "" {
+	got := cfg.EstimateOutages(&cfg.Services[0], "a1", "b1").FailedCheck
+	if got.DetectionMS < 8900 || got.DetectionMS > 9900 || got.Advice == "" {
 		t.Errorf("got %+v, want an interval, three fast intervals, the timeout and some jitter", got)
 	}
 }

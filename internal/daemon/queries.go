@@ -98,7 +98,7 @@ func (q *queries) Foresee(ctx context.Context, failures []string) (services.Outl
 	}
 	status.AddBlockedStandbys(&out)
 	q.addShortages(ctx, cfg, &out)
-	cfg.AddRecovery(&out, doctor.WithoutPathProbes(&status))
+	cfg.AddOutageEstimates(&out, doctor.WithoutPathProbes(&status))
 	out.Names, err = steering.Forecast(cfg, before, after, reports)
 	return out, err
 }

@@ -11,8 +11,8 @@ import (
 	"rhid/services"
 )
 
-// slowRecovery is the longest wait after the loss of a host that gets no warning.
-const slowRecovery = 5 * time.Second
+// longOutage is the longest wait after the loss of a host that gets no warning.
+const longOutage = 5 * time.Second
 
 // Configuration returns the findings that follow from the configuration file alone: its warnings, and how long
 // clients would wait after a fault.
@@ -31,10 +31,10 @@ func Configuration(cfg *config.Config, node, file string) []control.Finding {
 				setService(s.Name)
 			continue
 		}
-		recovery := cfg.Recovery(&s, s.Order[0], s.Order[1])
-		failedCheck.consider(s.Name, recovery.FailedCheck)
-		silentServers.consider(s.Name, recovery.SilentServers)
-		silentHost.consider(s.Name, recovery.SilentHost)
+		outages := cfg.EstimateOutages(&s, s.Order[0], s.Order[1])
+		failedCheck.consider(s.Name, outages.FailedCheck)
+		silentServers.consider(s.Name, outages.SilentServers)
+		silentHost.consider(s.Name, outages.SilentHost)
 	}
 	failedCheck.report(&r, control.SeverityInfo, causeFailedCheck, "after a failed health check")
 	silentServers.report(&r, control.SeverityInfo, causeSilentServers, "after the servers behind HAProxy have gone silent")
@@ -72,7 +72,7 @@ func (o *slowestOutage) consider(service string, outage services.Outage) {
 func (o *slowestOutage) wait() time.Duration { return time.Duration(o.TotalMS) * time.Millisecond }
 
 func (o *slowestOutage) severity() control.FindingSeverity {
-	if o.wait() > slowRecovery {
+	if o.wait() > longOutage {
 		return control.SeverityWarning
 	}
 	return control.SeverityInfo
@@ -94,7 +94,7 @@ func reportWaitWithoutProbes(r *report, cfg *config.Config, unprobed map[string]
 		if len(s.Order) < 2 {
 			continue
 		}
-		configured.consider(s.Name, cfg.Recovery(&s, s.Order[0], s.Order[1]).SilentHost)
+		configured.consider(s.Name, cfg.EstimateOutages(&s, s.Order[0], s.Order[1]).SilentHost)
 		if unprobed[s.Name] || unprobed[s.Of()] {
 			actual.consider(s.Name, cfg.SilentHostWithoutProbes(&s, s.Order[0], s.Order[1]))
 		}

@@ -88,7 +88,7 @@ func (d *drill) addEstimate(r *control.DrillService, m *measurement) {
 	if !d.node.IsConfigured(successor) || !d.node.IsConfigured(m.from[0]) {
 		return
 	}
-	r.Expected = new(d.node.Config().Recovery(m.conf, m.from[0], successor))
+	r.Expected = new(d.node.Config().EstimateOutages(m.conf, m.from[0], successor))
 	fault := r.Expected.FailedCheck
 	failsHosts := !services.ParseSubject(d.spec.Subject).NamesServices()
 	if silent := r.Expected.SilentHost; failsHosts && silent.DetectionMS > fault.DetectionMS {

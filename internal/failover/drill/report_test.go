@@ -41,7 +41,7 @@ func runDrill(t *testing.T, observer string) *rig {
 
 func TestReportOfACompletedDrill(t *testing.T) {
 	r := runDrill(t, "a1")
-	expected := r.node.Config().Recovery(r.services["atm"].Model.Conf, "a1", "a2")
+	expected := r.node.Config().EstimateOutages(r.services["atm"].Model.Conf, "a1", "a2")
 	want := &Record{Clock: 7, Origin: "a1", Report: control.DrillReport{
 		ID: "d1", Subject: "service:atm", Who: "alice", Why: "exercise", Observer: "a1", Started: injectedAt(),
 		For: *seconds(60), RTO: *seconds(10), Restored: seconds(60), Outcome: "completed", Verdict: "unverified", Victims: []string{"a1"},
