@@ -56,8 +56,8 @@ func newAuditVerifyCmd() *cobra.Command {
 				}
 				p.say("%s in %s, from %s to %s. The last is %d, with the hash %s",
 					count(c.Records, "record"), count(c.Files, "file"), timestamp(c.From), timestamp(c.To), c.Last, c.Hash)
-				if c.RecoveredFiles > 0 {
-					p.say("Recovered from peers: %s in %s.", count(c.RecoveredRecords, "record"), count(c.RecoveredFiles, "file"))
+				if c.BackfilledFiles > 0 {
+					p.say("Recovered from peers: %s in %s.", count(c.BackfilledRecords, "record"), count(c.BackfilledFiles, "file"))
 				}
 				if c.UnchainedFiles > 0 {
 					p.say("That hash does not cover the recovered files, because a release before 0.7.0 last wrote this journal.")

@@ -97,7 +97,7 @@ func (a *archive) days(before uint64) (map[uint64]Digest, error) {
 func (a *archive) index(before uint64) (map[string]fileDigest, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	names, err := listWithRecovered(a.dir)
+	names, err := listWithBackfilled(a.dir)
 	if err != nil {
 		return nil, err
 	}
@@ -117,7 +117,7 @@ func (a *archive) index(before uint64) (map[string]fileDigest, error) {
 }
 
 // lastHashOf returns how the hash of the last line of the first of paths must begin: as its name says if it was
-// recovered, and else as the next file of the chain says. The chain's last file may end with any line.
+// backfilled, and else as the next file of the chain says. The chain's last file may end with any line.
 func lastHashOf(dir string, paths []string) string {
 	isOwn := func(path string) bool { return filepath.Dir(path) == filepath.Clean(dir) }
 	switch {

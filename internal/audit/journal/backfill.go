@@ -9,12 +9,13 @@ import (
 	"time"
 )
 
-// recoveredDir is the folder in a journal for the records that were fetched from a peer's disk. They are kept apart
-// because a daemon takes the end of its files for the latest events, and would send old alarms again. Each file is a
-// hash chain of its own, is named by its highest ID and its last hash, and counts only if the Inventory has it.
-const recoveredDir = "recovered"
+// backfillDir is the folder in a journal for the backfill: the records that were fetched from a peer's disk. The folder, the JSON
+// fields and the messages keep the released word "recovered". These records are kept apart because a daemon takes the end of its
+// files for the latest events, and would send old alarms again. Each file is a hash chain of its own, is named by its highest ID and
+// its last hash, and counts only if the Inventory has it.
+const backfillDir = "recovered"
 
-// CopyTime is how long a new record may take to reach the disk of every node. Recover leaves younger records alone.
+// CopyTime is how long a new record may take to reach the disk of every node. Backfill leaves younger records alone.
 const CopyTime = 2 * time.Second
 
 var errBacklog = errors.New("the journal has records to write first")
@@ -27,17 +28,17 @@ type recordKey struct {
 
 func (r *Record) key() recordKey { return recordKey{node: r.Node, id: r.ID} }
 
-// Recover fetches the records that a peer has on its disk and this node lacks, and returns their number. Copy cannot bring
+// Backfill fetches the records that a peer has on its disk and this node lacks, and returns their number. Copy cannot bring
 // them: it gets only the peer's own latest records, so a node that was restored would lack its own past, and that of a
 // node that is down. Calls must not overlap.
-func (j *Journal) Recover(peer string, ask func(ArchiveRequest) (ArchiveAnswer, error)) (count int, err error) {
+func (j *Journal) Backfill(peer string, ask func(ArchiveRequest) (ArchiveAnswer, error)) (count int, err error) {
 	if j.archive == nil {
 		return 0, nil
 	}
 	if j.hasBacklog() {
 		return 0, errBacklog
 	}
-	r := recovery{journal: j, peer: peer, ask: ask, before: idAt(time.Now().Add(-CopyTime))}
+	r := backfill{journal: j, peer: peer, ask: ask, before: idAt(time.Now().Add(-CopyTime))}
 	theirs, err := ask(ArchiveRequest{Before: r.before})
 	if err != nil {
 		return 0, err
@@ -62,8 +63,8 @@ func (j *Journal) hasBacklog() bool {
 
 func idAt(t time.Time) uint64 { return uint64(max(0, t.UnixMicro())) }
 
-// recovery is one call of Recover.
-type recovery struct {
+// backfill is one call of Backfill.
+type backfill struct {
 	journal *Journal
 	peer    string
 	ask     func(ArchiveRequest) (ArchiveAnswer, error)
@@ -71,7 +72,7 @@ type recovery struct {
 	count   int
 }
 
-func (r *recovery) fetchDay(day uint64) error {
+func (r *backfill) fetchDay(day uint64) error {
 	dir := r.journal.archive.dir
 	oldest, err := oldestWanted(dir, r.journal.files.keep)
 	if err != nil || day < oldest/dayLength {
@@ -103,7 +104,7 @@ func (r *recovery) fetchDay(day uint64) error {
 }
 
 // storedKeys returns the records of a day that this node has, in its files or on their way there.
-func (r *recovery) storedKeys(day uint64) (map[recordKey]bool, error) {
+func (r *backfill) storedKeys(day uint64) (map[recordKey]bool, error) {
 	stored := map[recordKey]bool{}
 	j := r.journal
 	j.mu.Lock()
@@ -125,7 +126,7 @@ func (r *recovery) storedKeys(day uint64) (map[recordKey]bool, error) {
 	return stored, nil
 }
 
-func (r *recovery) store(records []Record) error {
+func (r *backfill) store(records []Record) error {
 	if len(records) == 0 {
 		return nil
 	}
@@ -135,12 +136,12 @@ func (r *recovery) store(records []Record) error {
 	j.mu.Unlock()
 	j.disk.Lock()
 	defer j.disk.Unlock()
-	return j.files.addRecovered(r.peer, records, copied)
+	return j.files.addBackfilled(r.peer, records, copied)
 }
 
-// oldestWanted returns the lowest ID that is worth recovering, because retention would not remove it at once.
+// oldestWanted returns the lowest ID that is worth backfilling, because retention would not remove it at once.
 func oldestWanted(dir string, keep Keep) (uint64, error) {
-	names, err := listWithRecovered(dir)
+	names, err := listWithBackfilled(dir)
 	if err != nil || len(names) == 0 {
 		return 0, errors.Join(err, errBacklog)
 	}

@@ -63,13 +63,13 @@ func TestRecoverFillsAGap(t *testing.T) {
 	b := openLoaded(t, whole, "b", keep)
 	inMemory := len(a.Recent())
 
-	if count := valueOf(t, func() (int, error) { return a.Recover("b", b.Answer) }); count != 1800 {
-		t.Errorf("%d records were recovered, want 1800", count)
+	if count := valueOf(t, func() (int, error) { return a.Backfill("b", b.Answer) }); count != 1800 {
+		t.Errorf("%d records were backfilled, want 1800", count)
 	}
 	if len(a.Recent()) != inMemory {
 		t.Error("old records are among the recent ones, and would be notified again")
 	}
-	_, err := a.Recover("b", func(request ArchiveRequest) (ArchiveAnswer, error) {
+	_, err := a.Backfill("b", func(request ArchiveRequest) (ArchiveAnswer, error) {
 		if request.Cursor != nil {
 			t.Errorf("equal journals exchange records: %+v", request.Cursor)
 		}
@@ -78,7 +78,7 @@ func TestRecoverFillsAGap(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := (&recovery{journal: a, peer: "c"}).store(all[1990:]); err != nil { // these arrive both ways
+	if err := (&backfill{journal: a, peer: "c"}).store(all[1990:]); err != nil { // these arrive both ways
 		t.Fatal(err)
 	}
 	if diff := cmp.Diff(sharedKeys(t, whole), sharedKeys(t, restored)); diff != "" {
@@ -95,8 +95,8 @@ func TestRecoveredRecordsKeepTheLimits(t *testing.T) {
 	b := openLoaded(t, writeRecords(t, all), "b", plenty)
 	dir := writeRecords(t, all[99:])
 	a := openLoaded(t, dir, "a", Keep{Age: 5*day + time.Hour, Bytes: 1 << 30})
-	if count := valueOf(t, func() (int, error) { return a.Recover("b", b.Answer) }); count != 49 {
-		t.Errorf("%d records were recovered, want the 49 of the last five days", count)
+	if count := valueOf(t, func() (int, error) { return a.Backfill("b", b.Answer) }); count != 49 {
+		t.Errorf("%d records were backfilled, want the 49 of the last five days", count)
 	}
 	prune := func(keep Keep) {
 		a.files.keep = keep
@@ -121,8 +121,8 @@ func TestVerifyChecksRecoveredRecords(t *testing.T) {
 	} {
 		all := pastRecords(10, time.Hour)
 		dir := writeRecords(t, all[9:])
-		must(t, (&recovery{journal: openLoaded(t, dir, "a", plenty), peer: "b"}).store(all[:9]))
-		name := valueOf(t, func() ([]string, error) { return list(filepath.Join(dir, recoveredDir)) })[0]
+		must(t, (&backfill{journal: openLoaded(t, dir, "a", plenty), peer: "b"}).store(all[:9]))
+		name := valueOf(t, func() ([]string, error) { return list(filepath.Join(dir, backfillDir)) })[0]
 		if err := os.WriteFile(name, damage(valueOf(t, func() ([]byte, error) { return os.ReadFile(name) })), 0o600); err != nil {
 			t.Fatal(err)
 		}

@@ -210,7 +210,7 @@ func (f *files) applyRetention() ([]string, error) {
 	}
 	f.inventory.expire(f.dir, own[len(surplus):], f.keep)
 	for _, name := range f.inventory.Expired {
-		surplus = append(surplus, recoveredPath(f.dir, name))
+		surplus = append(surplus, backfillPath(f.dir, name))
 	}
 	return surplus, nil
 }

@@ -35,8 +35,8 @@ func (j *Journal) Copied(node string) uint64 {
 	return j.copied[node]
 }
 
-// writeRecovered puts a well-formed file into the folder of recovered records, without a record in the chain.
-func writeRecovered(dir, node, peer string, records []Record) error {
-	name, text, err := encodeRecovered(node, peer, records)
-	return errors.Join(err, os.MkdirAll(filepath.Join(dir, recoveredDir), 0o750), os.WriteFile(recoveredPath(dir, name), text, 0o600))
+// writeBackfilled puts a well-formed file into the folder of backfilled records, without a record in the chain.
+func writeBackfilled(dir, node, peer string, records []Record) error {
+	name, text, err := encodeBackfilled(node, peer, records)
+	return errors.Join(err, os.MkdirAll(filepath.Join(dir, backfillDir), 0o750), os.WriteFile(backfillPath(dir, name), text, 0o600))
 }

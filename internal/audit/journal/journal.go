@@ -41,7 +41,7 @@ type Record struct {
 	Member    *Member           `json:"member,omitempty"`
 	Inventory *Inventory        `json:"inventory,omitempty"`
 
-	Recovered string `json:"recovered,omitempty"` // the name of a file that this line adds to the inventory
+	Backfilled string `json:"recovered,omitempty"` // the name of a file that this line adds to the inventory
 
 	Link Link `json:"-"` // of a record in memory, once it is on disk
 }
@@ -52,7 +52,7 @@ type Journal struct {
 
 	node    string
 	log     *slog.Logger
-	disk    sync.Mutex // guards files, which Recover writes too
+	disk    sync.Mutex // guards files, which Backfill writes too
 	files   *files     // nil keeps records in memory only
 	archive *archive   // nil without files
 	stop    chan struct{}

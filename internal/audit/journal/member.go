@@ -22,7 +22,7 @@ type Member struct {
 func lastMember(stored []Record, self string) Member {
 	var last Member
 	for i := range stored {
-		if r := &stored[i]; r.isAboutFile() && r.Recovered == "" {
+		if r := &stored[i]; r.isAboutFile() && r.Backfilled == "" {
 			last = Member{}
 			if r.Member != nil {
 				last = *r.Member
@@ -73,7 +73,7 @@ func (f *files) setAside(own []string) error {
 	if err := errors.Join(os.MkdirAll(folder, 0o750), os.Chmod(folder, 0o750)); err != nil { //nolint:gosec // the group may read
 		return fmt.Errorf("setting the journal of another cluster aside: %w", err)
 	}
-	for _, path := range append([]string{filepath.Join(f.dir, recoveredDir), filepath.Join(f.dir, headFile)}, own...) {
+	for _, path := range append([]string{filepath.Join(f.dir, backfillDir), filepath.Join(f.dir, headFile)}, own...) {
 		if err := os.Rename(path, filepath.Join(folder, filepath.Base(path))); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return fmt.Errorf("setting the journal of another cluster aside: %w", err)
 		}

@@ -39,7 +39,7 @@ type topic struct {
 
 // NewReader opens the journal in dir, which a daemon may be writing. Close must follow.
 func NewReader(dir string, q Query) (*Reader, error) {
-	names, err := listWithRecovered(dir)
+	names, err := listWithBackfilled(dir)
 	if err != nil {
 		return nil, err
 	}
@@ -88,7 +88,7 @@ func (r *Reader) addSegment(name string) error {
 		}
 		if t := r.topicOf(fields); old && t.concerned {
 			if len(t.history) == 2*historyDepth {
-				slices.SortFunc(t.history, comparePositions) // recovered records are out of order
+				slices.SortFunc(t.history, comparePositions) // backfilled records are out of order
 				t.history = slices.Delete(t.history, 0, historyDepth)
 			}
 			t.history = append(t.history, at)

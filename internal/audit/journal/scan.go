@@ -93,7 +93,7 @@ func cutTopic(fields []byte) []byte {
 // decodeEach visits the records at positions. It skips changed lines, which Verify reports.
 //
 // The positions must be sorted by time. Records of the same time are visited in the order of their IDs, because each
-// node's files have them in another order. A record that was both recovered and copied is visited once.
+// node's files have them in another order. A record that was both backfilled and copied is visited once.
 func decodeEach(positions []position, visit func(*Record) error) error {
 	var sameTime []*Record
 	for i, at := range positions {

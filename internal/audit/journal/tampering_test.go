@@ -47,7 +47,7 @@ func shortRecords(count int, over time.Duration) []Record {
 	return records
 }
 
-// restoredJournal returns the journal of a node that was restored with only its latest records, has recovered the others,
+// restoredJournal returns the journal of a node that was restored with only its latest records, has backfilled the others,
 // and has run again since.
 func restoredJournal(t *testing.T, all []Record) string {
 	t.Helper()
@@ -55,7 +55,7 @@ func restoredJournal(t *testing.T, all []Record) string {
 	peer := openLoaded(t, writeRecords(t, all), "b", plenty)
 	j := Open(dir, "a", plenty, quiet())
 	<-j.loaded
-	valueOf(t, func() (int, error) { return j.Recover("b", peer.Answer) })
+	valueOf(t, func() (int, error) { return j.Backfill("b", peer.Answer) })
 	must(t, j.Close(t.Context()))
 	written(t, dir, plenty, 1, 2)
 	return dir
@@ -137,15 +137,15 @@ func TestVerifyReportsEverySingleEdit(t *testing.T) {
 		own := pathsIn(t, dir)
 		head := filepath.Join(dir, headFile)
 		last := verified(t, dir)
-		added, text, err := encodeRecovered("a", "b", all[:1])
+		added, text, err := encodeBackfilled("a", "b", all[:1])
 		must(t, err)
-		must(t, os.MkdirAll(filepath.Join(dir, recoveredDir), 0o750))
+		must(t, os.MkdirAll(filepath.Join(dir, backfillDir), 0o750))
 		edits := map[string]edit{
 			"head deleted": {head: nil}, "head with another hash": {head: headOf(last.Last, hashOf(nil))},
 			"head lowered": {head: headOf(last.Last-1, last.Hash)}, "head at zero": {head: headOf(0, last.Hash)},
-			"head raised": {head: headOf(last.Last+1, last.Hash)}, "recovered file added": {recoveredPath(dir, added): text},
+			"head raised": {head: headOf(last.Last+1, last.Hash)}, "recovered file added": {backfillPath(dir, added): text},
 		}
-		for _, path := range slices.Concat(own, pathsIn(t, filepath.Join(dir, recoveredDir))) {
+		for _, path := range slices.Concat(own, pathsIn(t, filepath.Join(dir, backfillDir))) {
 			for how, e := range editsOf(t, path, path == own[len(own)-1], random) {
 				edits[filepath.Base(path)+": "+how] = e
 			}
@@ -158,8 +158,8 @@ func TestVerifyReportsEverySingleEdit(t *testing.T) {
 			undo.apply(t)
 		}
 		wantIntact(t, dir)
-		if name == "restored" && last.RecoveredFiles < 3 {
-			t.Errorf("only %d files were recovered", last.RecoveredFiles)
+		if name == "restored" && last.BackfilledFiles < 3 {
+			t.Errorf("only %d files were backfilled", last.BackfilledFiles)
 		}
 		t.Logf("%s journal: %d edits", name, len(edits))
 	}
@@ -168,8 +168,8 @@ func TestVerifyReportsEverySingleEdit(t *testing.T) {
 func TestRestartHidesNoEdit(t *testing.T) {
 	all := shortRecords(18, 72*time.Hour)
 	for want, change := range map[string]func(dir string){
-		"the file is missing":    func(dir string) { must(t, os.RemoveAll(filepath.Join(dir, recoveredDir))) },
-		"no record of this file": func(dir string) { must(t, writeRecovered(dir, "a", "b", all[:1])) },
+		"the file is missing":    func(dir string) { must(t, os.RemoveAll(filepath.Join(dir, backfillDir))) },
+		"no record of this file": func(dir string) { must(t, writeBackfilled(dir, "a", "b", all[:1])) },
 		"after another record": func(dir string) {
 			paths := pathsIn(t, dir)
 			path := paths[len(paths)-1]
@@ -203,17 +203,17 @@ func TestPeerRepairsEditsAndGetsNone(t *testing.T) {
 		if how == "file added" {
 			forged := all[4]
 			forged.ID++
-			must(t, writeRecovered(dir, "a", "b", []Record{forged}))
+			must(t, writeBackfilled(dir, "a", "b", []Record{forged}))
 			if diff := cmp.Diff(want, sharedKeys(t, dir)); diff != "" {
 				t.Errorf("reports use the added file (-want +got):\n%s", diff)
 			}
 		}
 		j := openLoaded(t, dir, "a", plenty)
-		valueOf(t, func() (int, error) { return peer.Recover("a", j.Answer) })
+		valueOf(t, func() (int, error) { return peer.Backfill("a", j.Answer) })
 		if diff := cmp.Diff(want, sharedKeys(t, peerDir)); diff != "" {
 			t.Fatalf("%s: the peer's records (-want +got):\n%s", how, diff)
 		}
-		valueOf(t, func() (int, error) { return j.Recover("b", peer.Answer) })
+		valueOf(t, func() (int, error) { return j.Backfill("b", peer.Answer) })
 		got := sharedKeys(t, dir)
 		if slices.ContainsFunc(want, func(id uint64) bool { return !slices.Contains(got, id) }) {
 			t.Errorf("%s: the node has %v after the comparison, want all of %v", how, got, want)
@@ -224,8 +224,8 @@ func TestPeerRepairsEditsAndGetsNone(t *testing.T) {
 func TestCrashDuringRecoveryIsNoEdit(t *testing.T) {
 	all := shortRecords(18, 72*time.Hour)
 	dir := restoredJournal(t, all)
-	paths := pathsIn(t, filepath.Join(dir, recoveredDir))
-	unnamed := recoveredPath(dir, "1-1"+suffix+pendingSuffix)
+	paths := pathsIn(t, filepath.Join(dir, backfillDir))
+	unnamed := backfillPath(dir, "1-1"+suffix+pendingSuffix)
 	edit{paths[0]: nil, paths[0] + pendingSuffix: contentOf(t, paths[0]), unnamed: contentOf(t, paths[1])}.apply(t)
 	for range 2 {
 		wantIntact(t, dir)
@@ -248,12 +248,12 @@ func TestUpgradeChainsTheRecoveredFiles(t *testing.T) {
 	j := Open(dir, "n1", Keep{Age: 1 << 62, Bytes: 1 << 30}, quiet())
 	j.Add(control.Event{Time: time.Now(), Kind: "daemon"})
 	must(t, j.Close(t.Context()))
-	if c := verified(t, dir); len(c.Problems) > 0 || c.UnchainedFiles != 0 || c.RecoveredFiles != 1 {
+	if c := verified(t, dir); len(c.Problems) > 0 || c.UnchainedFiles != 0 || c.BackfilledFiles != 1 {
 		t.Errorf("after the first start: %+v", c)
 	}
-	must(t, os.RemoveAll(filepath.Join(dir, recoveredDir)))
+	must(t, os.RemoveAll(filepath.Join(dir, backfillDir)))
 	if c := verified(t, dir); len(c.Problems) != 1 {
-		t.Errorf("without the recovered file: %+v", c)
+		t.Errorf("without the backfilled file: %+v", c)
 	}
 }
 

@@ -20,9 +20,9 @@ type Checked struct {
 	Hash     string    `json:"hash"` // its hash, which covers all earlier records
 	Problems []string  `json:"problems"`
 
-	RecoveredFiles   int `json:"recovered_files"`
-	RecoveredRecords int `json:"recovered_records"`
-	// UnchainedFiles counts the recovered files that the chain does not name, because a release before 0.7.0 wrote it last.
+	BackfilledFiles   int `json:"recovered_files"`
+	BackfilledRecords int `json:"recovered_records"`
+	// UnchainedFiles counts the backfilled files that the chain does not name, because a release before 0.7.0 wrote it last.
 	UnchainedFiles int `json:"unchained_files"`
 
 	links   []Link // that are still to be compared
@@ -72,7 +72,7 @@ func Verify(dir string, links ...Link) (*Checked, error) {
 		c.missing("the first file", c.removed+1, first-1)
 	}
 	c.reportAbsentLinks()
-	return c, c.verifyRecovered(dir)
+	return c, c.verifyBackfilled(dir)
 }
 
 // verifyOwnFile checks the next file of the chain. Only the last one may be empty or end within a line, because it is
@@ -125,9 +125,9 @@ func (c *Checked) reportAbsentLinks() {
 	}
 }
 
-// verifyRecovered checks that the recovered files are those of the inventory, and that each is intact.
-func (c *Checked) verifyRecovered(dir string) error {
-	present, err := list(filepath.Join(dir, recoveredDir)) // before the inventory, which has a new file first
+// verifyBackfilled checks that the backfilled files are those of the inventory, and that each is intact.
+func (c *Checked) verifyBackfilled(dir string) error {
+	present, err := list(filepath.Join(dir, backfillDir)) // before the inventory, which has a new file first
 	if err != nil {
 		return err
 	}
@@ -140,12 +140,12 @@ func (c *Checked) verifyRecovered(dir string) error {
 	}
 	for _, path := range present {
 		if name := filepath.Base(path); isChained && !slices.Contains(inventory.Files, name) && !slices.Contains(inventory.Expired, name) {
-			c.problemf("%s: the journal has no record of this file, so reports ignore it", filepath.Join(recoveredDir, name))
+			c.problemf("%s: the journal has no record of this file, so reports ignore it", filepath.Join(backfillDir, name))
 		}
 	}
 	var absent []string
 	for _, name := range inventory.Files {
-		if err := c.verifyRecoveredFile(dir, name); errors.Is(err, fs.ErrNotExist) {
+		if err := c.verifyBackfilledFile(dir, name); errors.Is(err, fs.ErrNotExist) {
 			absent = append(absent, name)
 		} else if err != nil {
 			return err
@@ -154,7 +154,7 @@ func (c *Checked) verifyRecovered(dir string) error {
 	return c.verifyAbsent(dir, absent)
 }
 
-// verifyAbsent looks again for recovered files, because the daemon may have renamed or expired them meanwhile.
+// verifyAbsent looks again for backfilled files, because the daemon may have renamed or expired them meanwhile.
 func (c *Checked) verifyAbsent(dir string, names []string) error {
 	inventory, _, err := currentInventory(dir)
 	if err != nil {
@@ -164,8 +164,8 @@ func (c *Checked) verifyAbsent(dir string, names []string) error {
 		if !slices.Contains(inventory.Files, name) {
 			continue
 		}
-		if err := c.verifyRecoveredFile(dir, name); errors.Is(err, fs.ErrNotExist) {
-			c.problemf("%s: the file is missing", filepath.Join(recoveredDir, name))
+		if err := c.verifyBackfilledFile(dir, name); errors.Is(err, fs.ErrNotExist) {
+			c.problemf("%s: the file is missing", filepath.Join(backfillDir, name))
 		} else if err != nil {
 			return err
 		}
@@ -181,11 +181,11 @@ func currentInventory(dir string) (inventory *Inventory, isChained bool, err err
 	return takeInventory(dir, own)
 }
 
-func (c *Checked) verifyRecoveredFile(dir, name string) error {
+func (c *Checked) verifyBackfilledFile(dir, name string) error {
 	var file Checked
 	var size int64
-	path := locateRecovered(dir, name)
-	place := filepath.Join(recoveredDir, name)
+	path := locateBackfilled(dir, name)
+	place := filepath.Join(backfillDir, name)
 	err := read(path, func(line []byte) {
 		size += int64(len(line)) + 1
 		file.line(fmt.Sprintf("%s:%d", place, file.Records+1), line)
@@ -200,8 +200,8 @@ func (c *Checked) verifyRecoveredFile(dir, name string) error {
 	case sizeOf([]string{path}) > size:
 		file.problemf("%s: it ends within a line", place)
 	}
-	c.RecoveredFiles++
-	c.RecoveredRecords += file.Records
+	c.BackfilledFiles++
+	c.BackfilledRecords += file.Records
 	c.Problems = append(c.Problems, file.Problems...)
 	return nil
 }

@@ -14,11 +14,11 @@ import (
 )
 
 const (
-	// recoveryAttempts limits the comparisons after one change of the members, because a peer before 0.6.0 refuses them all.
+	// backfillAttempts limits the comparisons after one change of the members, because a peer before 0.6.0 refuses them all.
 	// The pause between them doubles.
-	recoveryAttempts = 6
-	// recoveryPace is the pause before each request, so that a long recovery leaves time for the gossip.
-	recoveryPace = 20 * time.Millisecond
+	backfillAttempts = 6
+	// backfillPace is the pause before each request, so that a long backfill leaves time for the gossip.
+	backfillPace = 20 * time.Millisecond
 )
 
 // liveRuns returns when each live node has started. It changes whenever a node joins, restarts or is lost.
@@ -41,9 +41,9 @@ func noteMembers(view *cluster.View, known map[string]int64, membersChanged chan
 	return runs
 }
 
-// recoverRecords compares the journal with those of the live peers after each change of the members, and fetches what
+// backfillRecords compares the journal with those of the live peers after each change of the members, and fetches what
 // it lacks. Journals come to differ only then: a node was restored, was away, or died before all had its records.
-func (x *Exchange) recoverRecords(ctx context.Context, membersChanged <-chan struct{}) {
+func (x *Exchange) backfillRecords(ctx context.Context, membersChanged <-chan struct{}) {
 	var due []string
 	var next <-chan time.Time
 	attempts := 0
@@ -59,23 +59,23 @@ func (x *Exchange) recoverRecords(ctx context.Context, membersChanged <-chan str
 				due = x.peers.Live()
 			}
 			x.copyFrom(ctx, due)
-			due = slices.DeleteFunc(due, func(node string) bool { return x.recoverFrom(ctx, node) })
+			due = slices.DeleteFunc(due, func(node string) bool { return x.backfillFrom(ctx, node) })
 			attempts++
-			if len(due) > 0 && attempts < recoveryAttempts {
+			if len(due) > 0 && attempts < backfillAttempts {
 				next = time.After(journal.CopyTime << attempts)
 			}
 		}
 	}
 }
 
-// recoverFrom reports whether this node now has every record that a peer has.
-func (x *Exchange) recoverFrom(ctx context.Context, node string) bool {
-	count, err := x.kept.Recover(node, func(request journal.ArchiveRequest) (answer journal.ArchiveAnswer, err error) {
+// backfillFrom reports whether this node now has every record that a peer has.
+func (x *Exchange) backfillFrom(ctx context.Context, node string) bool {
+	count, err := x.kept.Backfill(node, func(request journal.ArchiveRequest) (answer journal.ArchiveAnswer, err error) {
 		argument, err := json.Marshal(request)
 		if err != nil {
 			return answer, fmt.Errorf("writing the request: %w", err)
 		}
-		if !async.Sleep(ctx, recoveryPace) {
+		if !async.Sleep(ctx, backfillPace) {
 			return answer, ctx.Err()
 		}
 		err = x.peers.AskInto(ctx, node, SubjectArchive, string(argument), &answer)

@@ -1,4 +1,4 @@
-// Package replication copies journal records between the nodes, and recovers those that a node lacks.
+// Package replication copies journal records between the nodes, and backfills those that a node lacks.
 package replication
 
 import (
@@ -70,9 +70,9 @@ func (x *Exchange) Run(ctx context.Context) error {
 		return nil
 	}
 	membersChanged := make(chan struct{}, 1)
-	var recovering sync.WaitGroup
-	defer recovering.Wait()
-	recovering.Go(func() { x.recoverRecords(ctx, membersChanged) })
+	var backfilling sync.WaitGroup
+	defer backfilling.Wait()
+	backfilling.Go(func() { x.backfillRecords(ctx, membersChanged) })
 
 	var members map[string]int64
 	var schedule copySchedule

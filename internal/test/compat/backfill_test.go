@@ -15,7 +15,7 @@ import (
 func TestRecoveredJournal(t *testing.T) {
 	forEachCluster(t, "recovered", clusterOf(2), func(t *testing.T, c *testCluster, dir string) {
 		if recording() {
-			recordRecoveredJournal(c, dir)
+			recordBackfilledJournal(c, dir)
 			return
 		}
 		n := c.nodes[0]
@@ -27,20 +27,20 @@ func TestRecoveredJournal(t *testing.T) {
 		n.stop()
 		journalRecords(t, journal).verify(t, dir+"/journal.txt")
 		if diff := cmp.Diff(readTree(t, dir+"/state/journal/recovered"), readTree(t, journal+"/recovered")); diff != "" {
-			t.Errorf("the recovered files have changed (-recorded +now):\n%s", diff)
+			t.Errorf("the backfilled files have changed (-recorded +now):\n%s", diff)
 		}
 
 		file := glob(t, journal+"/recovered/*.jsonl")[0]
 		lines := readLines(t, file)
 		writeFile(t, file, strings.Join(lines[:len(lines)-1], "\n")+"\n")
 		if run(t, "audit verify --dir "+journal).exitCode == 0 {
-			t.Error("rhid audit verify accepts a recovered file that has lost its last record")
+			t.Error("rhid audit verify accepts a backfilled file that has lost its last record")
 		}
 	})
 }
 
-// recordRecoveredJournal deletes the journal of n1, and saves the one that n1 builds from the disk of n2.
-func recordRecoveredJournal(c *testCluster, dir string) {
+// recordBackfilledJournal deletes the journal of n1, and saves the one that n1 builds from the disk of n2.
+func recordBackfilledJournal(c *testCluster, dir string) {
 	const why = "before-the-loss"
 	t := c.t
 	n := c.nodes[0]
@@ -57,7 +57,7 @@ func recordRecoveredJournal(c *testCluster, dir string) {
 	n.stop()
 	check(t, os.RemoveAll(journal))
 	n.start()
-	waitFor(t, "n1 to recover the drain", func() bool { return hasDrain(journal + "/recovered") })
+	waitFor(t, "n1 to backfill the drain", func() bool { return hasDrain(journal + "/recovered") })
 	n.stop()
 	copyDir(t, journal, dir+"/state/journal")
 	verifiedJournal(t, journal).save(t, dir+"/verified.txt")

@@ -15,7 +15,7 @@ func TestReportAcrossTheLatestRelease(t *testing.T) {
 }
 
 // testReportAcrossRelease rolls lb-2 back, so that the release stores the states that lb-1 records. lb-1 then loses its
-// journal, and must recover them from lb-2, at the latest after the upgrade of lb-2.
+// journal, and must backfill them from lb-2, at the latest after the upgrade of lb-2.
 func testReportAcrossRelease(t *testing.T, commit string) {
 	began := time.Now()
 	p := startPair(t, design{serviceKeys: []string{"failback: {delay: 8s}"}})
