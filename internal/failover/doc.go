@@ -21,7 +21,15 @@
 // # Where to start
 //
 // Step (engine.go) calls the method `evaluate` (election.go), which runs the method `observe` (observe.go), the election, and the method
-// `conclude` (conclude.go). These functions number their steps. The rules that they call are in one file for each capability:
+// `conclude` (conclude.go). These functions number their steps. These files hold their state, inputs and outputs:
+//
+//	service.go             the state of one service
+//	events.go              the inputs of Step; reload.go applies a new configuration
+//	inputs.go              the inputs of the election
+//	route.go, publish.go   the route and the gossip that follow from it
+//	queries.go             the methods that only read the state
+//
+// The rules are in one file for each capability:
 //
 //	clients.go             the clients confirm or overrule lost probes
 //	search.go              step-downs and the last resort
@@ -29,6 +37,10 @@
 //	rejoin.go, term.go     a node that returns after a loss of contact
 //	handover.go            planned moves, and undoing them; shutdown.go stops the daemon
 //	hold_down.go           hold-downs; brake.go and colocation.go add max_withdrawals and groups
+//	first_election.go      a node that a reload makes a candidate
+//	proxy_exit.go          a proxy that exits; proxy_servers.go and full_server.go cover the servers behind it
+//	standby_probes.go      a standby that would fail the clients
+//	spot_checks.go         the clients of ports that no service probe tests
 //	reporting.go           status, alarms and the journal
 //
 // Those files are enough for a pair of nodes. The others serve other topologies and unusual faults:
@@ -39,8 +51,14 @@
 //	listeners.go           closed ports and SYN proxies
 //	restart.go             a restart during an outage
 //	several_announcers.go  more than one announcer; site_scope.go has one election in each site
-//	ospf.go                routes without a MED
+//	ospf.go                routes without a MED; stale_lsa.go withdraws one without an OSPF neighbour
+//	foreign_routes.go      routes to a VIP that come from outside the cluster
+//
+// Two files connect optional features:
+//
+//	hooks.go               traffic shifts and DNS steering
+//	retention.go           connections that stay at the old node, with keep_connections
 //
 // The comment of each rule ends with the scripts that show it, which are files in internal/test/sim/testdata.
-// maintainers/rules.md has all rules on one page.
+// maintainers/rules.md lists all rules on one page.
 package failover
