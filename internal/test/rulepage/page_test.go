@@ -2,6 +2,7 @@ package rulepage
 
 import (
 	"cmp"
+	"errors"
 	"flag"
 	"fmt"
 	"go/ast"
@@ -55,14 +56,15 @@ var (
 	scriptMention  = regexp.MustCompile(`\bScripts?: `)
 	capabilityLine = regexp.MustCompile(`(?m)^Capability: (.+)\.$`)
 	questionForm   = regexp.MustCompile(`^(\w+) decides ((?:whether|when|which|what|how|why|where) .+)\.$`)
+	sentenceEnd    = regexp.MustCompile(`[.?!] `)
 	scriptsForm    = regexp.MustCompile(`^Scripts?: ([a-z0-9, -]+)\.$`)
 )
 
 // rule is a row of the page.
 type rule struct {
-	capability, file, name  string
-	question, answer, fault string
-	verdicts, scripts       []string
+	capability, file, name string
+	question               string // the first sentence of the comment, from the word after "decides"
+	verdicts, scripts      []string
 }
 
 func isRule(f *ast.FuncDecl) bool { return scriptMention.MatchString(f.Doc.Text()) }
@@ -80,6 +82,9 @@ func (r *rule) parseComment(name, comment string) error {
 	if len(question) == 0 || question[1] != name {
 		return fmt.Errorf("its first paragraph is not %q", name+" decides whether ….")
 	}
+	if sentenceEnd.MatchString(question[2]) {
+		return errors.New("its first paragraph is not one sentence, or has an abbreviation that looks like the end of one")
+	}
 	const without = "Without this rule, "
 	fault := slices.IndexFunc(paragraphs, func(p string) bool { return strings.HasPrefix(p, without) })
 	if fault < 2 {
@@ -89,19 +94,9 @@ func (r *rule) parseComment(name, comment string) error {
 	if scripts == nil {
 		return fmt.Errorf("its last paragraph is not %q", "Scripts: a, b.")
 	}
-	r.question = capitalise(question[2]) + "."
-	r.answer = paragraphs[1]
-	r.fault = capitalise(strings.TrimPrefix(paragraphs[fault], without))
+	r.question = question[2] + "."
 	r.scripts = strings.Split(scripts[1], ", ")
 	return nil
-}
-
-// capitalise leaves a node's name, such as a1, as it is.
-func capitalise(sentence string) string {
-	if word, _, _ := strings.Cut(sentence, " "); strings.ContainsAny(word, "0123456789_`") || word == "rhid" {
-		return sentence
-	}
-	return strings.ToUpper(sentence[:1]) + sentence[1:]
 }
 
 func (s *source) rules(t *testing.T) (all []rule) {
@@ -144,23 +139,10 @@ func capabilityOf(t *testing.T, path string, file *ast.File) string {
 	return ""
 }
 
-// row names files without linking to them, because the packages install the page but not the source.
-func (r *rule) row(t *testing.T) string {
-	for _, script := range r.scripts {
-		path := scriptsDir + "/" + script + ".txt"
-		if _, err := os.Stat(filepath.Join(root, path)); err != nil {
-			t.Errorf("%s: %v", r.name, err)
-		}
-	}
-	answer := r.answer
-	if len(r.verdicts) > 0 {
-		answer += " *Gossip fields used: " + strings.Join(r.verdicts, ", ") + ".*"
-	}
-	cells := []string{fmt.Sprintf("`%s` in %s", r.name, filepath.Base(r.file)), r.question, answer, r.fault, strings.Join(r.scripts, ", ")}
-	for i := range cells {
-		cells[i] = strings.ReplaceAll(cells[i], "|", `\|`)
-	}
-	return "| " + strings.Join(cells, " | ") + " |\n"
+// row links to the rule's file without a line number, so that the page changes only when a rule is renamed, moved or reworded.
+func (r *rule) row() string {
+	question := strings.ReplaceAll(r.question, "|", `\|`)
+	return fmt.Sprintf("| [`%s`](../%s) | %s | %s |\n", r.name, r.file, question, strings.Join(r.verdicts, ", "))
 }
 
 func readPage(t *testing.T) (introduction, tables string) {
@@ -172,16 +154,26 @@ func readPage(t *testing.T) (introduction, tables string) {
 	return introduction, tables
 }
 
+// checkScripts reports the scripts that a rule names, but that do not exist.
+func (r *rule) checkScripts(t *testing.T) {
+	for _, script := range r.scripts {
+		if _, err := os.Stat(filepath.Join(root, scriptsDir, script+".txt")); err != nil {
+			t.Errorf("%s: %v", r.name, err)
+		}
+	}
+}
+
 func TestPageHasARowForEachRule(t *testing.T) {
 	rules := loadSource(t).rules(t)
 	var want strings.Builder
 	for _, c := range capabilities {
 		own := slices.DeleteFunc(slices.Clone(rules), func(r rule) bool { return r.capability != c.name })
 		if len(own) > 0 {
-			fmt.Fprintf(&want, "\n## %s\n\n| rule | it decides | answer | without it | scripts |\n|---|---|---|---|---|\n", c.heading)
+			fmt.Fprintf(&want, "\n## %s\n\n| rule | decides | gossip fields used |\n|---|---|---|\n", c.heading)
 		}
 		for _, r := range own {
-			want.WriteString(r.row(t))
+			r.checkScripts(t)
+			want.WriteString(r.row())
 		}
 	}
 	introduction, tables := readPage(t)
