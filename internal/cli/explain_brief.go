@@ -68,8 +68,8 @@ func printBriefing(p page, e *control.Explanation, now time.Time) {
 	for i := range e.Alarms {
 		b.shown = append(b.shown, e.Alarms[i].Detail)
 	}
-	hasNextStep := slices.ContainsFunc(e.Service.Recovery, func(a control.Attempt) bool { return a.Next != "" })
-	hasGivenUp := len(e.Service.Recovery) > 0 && len(e.Service.Holders) > 0 && e.Service.Paths.Has(control.PathUnreachable)
+	hasNextStep := slices.ContainsFunc(e.Service.Search, func(a control.Attempt) bool { return a.Next != "" })
+	hasGivenUp := len(e.Service.Search) > 0 && len(e.Service.Holders) > 0 && e.Service.Paths.Has(control.PathUnreachable)
 	if hasNextStep || hasGivenUp {
 		p.say("Next: %s.", nextAttemptText(&e.Service, now))
 	}

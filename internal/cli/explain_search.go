@@ -12,10 +12,10 @@ import (
 
 // printAttempts shows which nodes have been tried, what each attempt gave, and what comes next.
 func printAttempts(p page, s *control.Service, now time.Time) {
-	if len(s.Recovery) == 0 {
+	if len(s.Search) == 0 {
 		return
 	}
-	tableOf(p, "RECOVERY ATTEMPT FAILED RESULT", s.Recovery, func(a control.Attempt) []string {
+	tableOf(p, "RECOVERY ATTEMPT FAILED RESULT", s.Search, func(a control.Attempt) []string {
 		when := "-"
 		if !a.FailedAt.IsZero() {
 			when = age(a.FailedAt, now) + " ago"
@@ -47,9 +47,9 @@ func attemptText(a *control.Attempt) string {
 }
 
 func nextAttemptText(s *control.Service, now time.Time) string {
-	steps := slices.DeleteFunc(slices.Clone(s.Recovery), func(a control.Attempt) bool { return a.Next == "" })
+	steps := slices.DeleteFunc(slices.Clone(s.Search), func(a control.Attempt) bool { return a.Next == "" })
 	timed := slices.DeleteFunc(slices.Clone(steps), func(a control.Attempt) bool { return a.NextAt.IsZero() })
-	failed := slices.ContainsFunc(s.Recovery, func(a control.Attempt) bool { return a.State == control.AttemptFailed })
+	failed := slices.ContainsFunc(s.Search, func(a control.Attempt) bool { return a.State == control.AttemptFailed })
 	switch {
 	case len(timed) > 0:
 		first := slices.MinFunc(timed, func(a, b control.Attempt) int { return a.NextAt.Compare(b.NextAt) })

@@ -16,16 +16,16 @@ func TestNextAttemptText(t *testing.T) {
 	dark := control.Paths{{State: control.PathUnreachable}}
 	for want, service := range map[string]control.Service{
 		"b1 announces a backup route in 2s, unless the service recovers": {
-			Recovery: []control.Attempt{step("a1", "retry", time.Minute), step("b1", "backup", 2*time.Second)},
+			Search: []control.Attempt{step("a1", "retry", time.Minute), step("b1", "backup", 2*time.Second)},
 		},
-		"b1 future-step in 0s, unless the service recovers":    {Recovery: []control.Attempt{step("b1", "future-step", -time.Second)}},
-		"a2 gives up its attempt once the routes have settled": {Recovery: []control.Attempt{failed, {Node: "a2", Next: "step-down"}}},
-		"the probes will show whether the last attempt works":  {Recovery: []control.Attempt{failed}},
+		"b1 future-step in 0s, unless the service recovers":    {Search: []control.Attempt{step("b1", "future-step", -time.Second)}},
+		"a2 gives up its attempt once the routes have settled": {Search: []control.Attempt{failed, {Node: "a2", Next: "step-down"}}},
+		"the probes will show whether the last attempt works":  {Search: []control.Attempt{failed}},
 		"rhid tries no further node; after the repair, run rhid failback": {
-			Recovery: []control.Attempt{failed}, Paths: dark,
+			Search: []control.Attempt{failed}, Paths: dark,
 		},
 		"a node that has stepped down is not tried again while the service works; after the repair, run rhid failback": {
-			Recovery: []control.Attempt{{Node: "a1", State: control.AttemptSteppedDown}},
+			Search: []control.Attempt{{Node: "a1", State: control.AttemptSteppedDown}},
 		},
 	} {
 		if got := nextAttemptText(&service, now); got != want {

@@ -177,7 +177,7 @@ func (s *Snapshot) unreachableAlarms(r *Service, evidence []control.Evidence) []
 		a := r.Alarm(control.AlarmUnreachable, cmp.Or(r.Unreachable, r.ClientsSince), fmt.Sprintf("%s: %s", e.VIP, describe(e)))
 		a.Cause = e.Cause
 		return []control.Alarm{a}
-	case !r.Unreachable.IsZero(): // During a recovery, each attempt has to confirm the loss again.
+	case !r.Unreachable.IsZero(): // During a search, each attempt has to confirm the loss again.
 		alarms = []control.Alarm{r.Alarm(control.AlarmUnreachable, r.Unreachable, "probes got no answer, and another node is being tried")}
 	default:
 		return nil

@@ -9,8 +9,8 @@ import (
 	"rhid/services"
 )
 
-// recovery lists the live candidates in takeover order, if any of them has a part in a recovery.
-func (s *Snapshot) recovery(r *Service) (attempts []control.Attempt) {
+// search lists the live candidates in takeover order, if any of them has a part in a search.
+func (s *Snapshot) search(r *Service) (attempts []control.Attempt) {
 	involved := false
 	for n := range s.liveNodes {
 		state := n.Service(r.Model.Name)

@@ -37,7 +37,7 @@ func TestRecoveryListsTheCandidatesInTakeoverOrder(t *testing.T) {
 		}
 		s := Snapshot{View: &cluster.View{Nodes: []cluster.NodeView{node("a1", tt.a1), node("b1", tt.b1), node("witness", idle)}}}
 		r := &Service{Model: &model.Service{Name: "atm", Conf: &config.Service{Order: []string{"b1", "a1"}}}}
-		if diff := cmp.Diff(tt.want, s.recovery(r)); diff != "" {
+		if diff := cmp.Diff(tt.want, s.search(r)); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", name, diff)
 		}
 	}

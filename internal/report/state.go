@@ -163,7 +163,7 @@ func unroutedEvidence(r *Service) (control.ServiceState, control.Basis) {
 		return control.StateDown, control.BasisDrained
 	case r.Plan.Defers():
 		return control.StateUnverified, control.BasisSilentNode
-	case r.Short.IsZero() && !r.Unreachable.IsZero(): // A recovery is between two attempts.
+	case r.Short.IsZero() && !r.Unreachable.IsZero(): // A search is between two attempts.
 		return control.StateDown, control.BasisProbesLost
 	case r.Short.IsZero() || r.State.Code == services.CodeRefused:
 		return control.StateUnverified, control.BasisChanging

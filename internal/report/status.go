@@ -67,7 +67,7 @@ func (s *Snapshot) service(r *Service, vips []announce.VIPStatus) control.Servic
 	out.StandbysConfigured = configuredStandbys(r)
 	out.StandbysProbed = s.probesStandbys(r)
 	out.Readiness = s.readiness(r)
-	out.Recovery = s.recovery(r)
+	out.Search = s.search(r)
 	for _, c := range d.Candidates {
 		if c.Node == s.Model.Self.Name { // the candidate's fitness includes operator overrides
 			out.Fitness = c.Fitness

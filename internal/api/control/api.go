@@ -152,7 +152,7 @@ type Service struct {
 	Paths     Paths        `json:"paths,omitempty"`
 	Verified  Verification `json:"verified,omitempty"` // summary of all Paths, but no better than Evidence
 	Handovers []Handover   `json:"handovers,omitempty"`
-	Recovery  []Attempt    `json:"recovery,omitempty"` // while some node has failed an attempt, or is about to make one
+	Search    []Attempt    `json:"recovery,omitempty"` // while some node has failed an attempt, or is about to make one
 	Clients   []Clients    `json:"clients,omitempty"`  // what the announcing nodes see of their clients, while probes are lost
 
 	Shift *services.TrafficShift `json:"shift,omitempty"` // the shift or fail-back ramp in progress

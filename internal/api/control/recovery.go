@@ -2,7 +2,7 @@ package control
 
 import "time"
 
-// AttemptState is how far a node has got in the recovery of a service.
+// AttemptState is how far a node has got in the search for a working route to a service.
 type AttemptState string
 
 // The states of an Attempt.
@@ -13,7 +13,7 @@ const (
 	AttemptSteppedDown AttemptState = "stepped-down" // in an earlier round or outage
 )
 
-// Attempt is one candidate's part in the recovery of a service that some site could not reach.
+// Attempt is one candidate's part in the search for a working route to a service that some site could not reach.
 type Attempt struct {
 	Node  string       `json:"node"`
 	State AttemptState `json:"state"`
