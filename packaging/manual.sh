@@ -16,6 +16,9 @@ find README*.md CHANGELOG.md CONTRIBUTING.md SECURITY.md LICENSE docs maintainer
 done
 find "$target/lab" -name '*.conf' -exec sed -i 's/lab-only-password/<password>/' {} +
 
+# The source is not installed, so the links to it become plain paths.
+sed -i -E 's#\[(`[^`]+`)\]\(\.\./([^)]+\.go)\)#\1 in \2#' "$target/maintainers/rules.md"
+
 # `make install` of releases up to 0.6.0 left these files here.
 rm -f "$target"/lab/containerlab/*/{gossip.keys,bgp.pw}
 
