@@ -290,7 +290,7 @@ func (f *faultLab) drillMeetsRTO() {
 	f.awaitMainNodes()
 }
 
-// wrongKeyIsNamed gives a main node the wrong key. It must lose its service, and must not take over its neighbour's.
+// wrongKeyIsNamed gives a main node the wrong key. It must lose its service, and must not take over its site peer's.
 func (f *faultLab) wrongKeyIsNamed() {
 	f.T.Helper()
 	f.Must("lb-bj-1", `sed "s/$(cat ospf.password)/wrong/" host-lb-sh-1.conf | ssh lb-sh-1 'cat >wrong.conf'`)

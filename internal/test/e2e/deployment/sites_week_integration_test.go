@@ -18,7 +18,7 @@ const (
 	backupServerWait = 500 * time.Millisecond
 	// lastNodeWait is the wait in the table of docs/getting-started/failures.md for the last node of a site.
 	lastNodeWait = 15 * time.Second
-	// aloneTime lets a site's last node see new connections complete. It only begins to watch them when its neighbour has gone.
+	// aloneTime lets a site's last node see new connections complete. It only begins to watch them when its site peer has gone.
 	aloneTime = 10 * time.Second
 )
 
