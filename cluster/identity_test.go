@@ -282,3 +282,23 @@ func TestLostPeerReportIsNoSignOfDistrust(t *testing.T) {
 		}
 	})
 }
+
+func TestOnlyAForgedMessageOfAKnownKindIsReported(t *testing.T) {
+	const retired, future message.Kind = 7, 200
+	for kind, isReported := range map[message.Kind]bool{
+		0: false, retired: false, message.Receipt + 1: false, future: false,
+		message.Digest: true, message.Same: true, message.KeyChange: true, message.Ask: true, message.Answer: true, message.Removed: true,
+	} {
+		for _, key := range []*identity.Keys{nil, testIdentity(t)} {
+			inWorld(t, 2, func(w *world) {
+				m := w.whole(withKeys(t))[0]
+				m.send("n1", &message.Message{Kind: kind, Nonce: 1}, key)
+				w.pass(time.Second)
+				problems := m.problemSummary()
+				if (problems != "") != isReported || strings.Contains(problems, "wrong-identity n1") != isReported {
+					t.Errorf("kind %d, signed %t: problems: %q", kind, key != nil, problems)
+				}
+			})
+		}
+	}
+}

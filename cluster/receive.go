@@ -83,6 +83,11 @@ func (c *Cluster) handle(in inbound) {
 		}
 		return
 	}
+	// Only the release that defines a kind knows how it is signed. Fragments and receipts are read before the inbox.
+	if !m.Kind.IsKnown() || message.IsFragmentOrReceipt(in.bytes) {
+		c.events.Log(slog.LevelDebug, "cluster message of an unknown kind", "node", m.From, "kind", int(m.Kind))
+		return
+	}
 	key := c.ids.KeyOf(m.From)
 	self := m.Receiver(c.s.Self, c.replicator.Incarnation)
 	c.unlocked(func() {
@@ -111,9 +116,7 @@ func (c *Cluster) dispatch(p *replication.Peer, m *message.Message, now time.Tim
 			q.deliver(m)
 		}
 	default:
-		if !c.replicator.Receive(p, m, now) {
-			c.events.Log(slog.LevelDebug, "cluster message of an unknown kind", "node", m.From, "kind", int(m.Kind))
-		}
+		c.replicator.Receive(p, m, now)
 	}
 }
 

@@ -39,6 +39,16 @@ const (
 	Receipt   Kind = 13 // number of the transfer, index of the first missing fragment, which later ones have arrived
 )
 
+// IsKnown reports whether this release defines the kind.
+func (k Kind) IsKnown() bool {
+	switch k {
+	case Records, Digest, Hello, Want, Notice, KeyChange, Same, Ask, Answer, Removed, Fragment, Receipt:
+		return true
+	default:
+		return false
+	}
+}
+
 // NeedsTCP reports whether anti-entropy would not repair the loss of such a message.
 func (k Kind) NeedsTCP() bool {
 	return k == KeyChange || k == Ask || k == Answer

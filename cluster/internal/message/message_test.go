@@ -41,6 +41,9 @@ var messageOptions = cmp.Options{
 
 func TestMessages(t *testing.T) {
 	for _, m := range samples() {
+		if !m.Kind.IsKnown() {
+			t.Errorf("kind %d is unknown", m.Kind)
+		}
 		b := m.Encode(1)
 		got, err := Decode(b, 1, 1)
 		if err != nil {

@@ -22,8 +22,8 @@ const fetchDelay = 50 * time.Millisecond
 // clockStep is the change of a peer's apparent clock skew at which the skew is measured again.
 const clockStep = 2 * time.Second
 
-// Receive handles a message, and reports whether it was of a kind that belongs to replication.
-func (x *Replicator) Receive(p *Peer, m *message.Message, now time.Time) bool {
+// Receive handles a message of replication.
+func (x *Replicator) Receive(p *Peer, m *message.Message, now time.Time) {
 	switch m.Kind {
 	case message.Records:
 		x.handleRecords(p, m, now)
@@ -38,10 +38,8 @@ func (x *Replicator) Receive(p *Peer, m *message.Message, now time.Time) bool {
 		x.handleWant(p, m)
 	case message.Notice:
 		x.trackMissing(x.admitted(m.Stamps, now), m.From, now)
-	default:
-		return false
+	default: // The caller handles the other kinds.
 	}
-	return true
 }
 
 func (x *Replicator) handleHello(p *Peer, m *message.Message, now time.Time) {
