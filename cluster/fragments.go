@@ -17,6 +17,7 @@ const maxFragmentTimeouts = 10
 func (c *Cluster) sendFragments(ctx context.Context, p *replication.Peer, to *memberlist.Node, b []byte) (delivered bool) {
 	c.mu.Lock()
 	transfer := c.replicator.BeginTransfer(b)
+	incarnation := p.Meta.Incarnation
 	version := c.members.ProtocolVersion()
 	timeout := c.members.Profile.ProbeTimeout + c.members.LagAllowance(time.Now())
 	c.mu.Unlock()
@@ -24,8 +25,7 @@ func (c *Cluster) sendFragments(ctx context.Context, p *replication.Peer, to *me
 	defer timer.Stop()
 	for timeouts := 0; !transfer.IsComplete(); {
 		for _, fragment := range transfer.Next() {
-			fragment.From = c.s.Self
-			_ = c.list.SendBestEffort(to, fragment.Encode(version)) // A fragment without a receipt is repeated.
+			_ = c.list.SendBestEffort(to, c.encodeSigned(fragment, version, to.Name, 0)) // A fragment without a receipt is repeated.
 		}
 		select {
 		case <-ctx.Done():
@@ -37,7 +37,7 @@ func (c *Cluster) sendFragments(ctx context.Context, p *replication.Peer, to *me
 			}
 		case <-timer.C:
 			timeouts++
-			if timeouts == maxFragmentTimeouts || !c.readsFragments(p) {
+			if timeouts == maxFragmentTimeouts || !c.canResumeTransfer(p, incarnation) {
 				return false
 			}
 			transfer.Rewind()
@@ -53,8 +53,17 @@ func (c *Cluster) readsFragments(p *replication.Peer) bool {
 	return p.ReadsFragments()
 }
 
+// canResumeTransfer reports whether the run that a transfer began with is still there. A later run lacks the fragments
+// that have been confirmed.
+func (c *Cluster) canResumeTransfer(p *replication.Peer, incarnation uint64) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return p.Meta.Incarnation == incarnation && p.ReadsFragments()
+}
+
 // reassemble takes a fragment or a receipt, and returns what belongs into the inbox: a completed message, or nil.
-// It bypasses the inbox, where a backlog would look like lost fragments. A completed message is verified like any other.
+// It bypasses the inbox, where a backlog would look like lost fragments. A completed message is verified like any other,
+// so the signatures of fragments and receipts are not checked. Release 0.9.0 sends none.
 func (c *Cluster) reassemble(b []byte) (whole []byte) {
 	m, err := message.Decode(b, c.s.protocolMin, c.s.protocolMax)
 	c.mu.Lock()

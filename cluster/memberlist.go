@@ -68,7 +68,10 @@ func listenAdvice(err error, self string) string {
 func (h *delegate) NodeMeta(int) []byte {
 	h.c.mu.Lock()
 	defer h.c.mu.Unlock()
-	meta := identity.Meta{Low: h.c.s.protocolMin, High: h.c.s.protocolMax, Incarnation: h.c.replicator.Incarnation}
+	meta := identity.Meta{
+		Low: h.c.s.protocolMin, High: h.c.s.protocolMax,
+		Incarnation: h.c.replicator.Incarnation, Features: h.c.replicator.MetadataFeatures(),
+	}
 	return h.c.ids.SignMeta(h.c.s.Self, meta)
 }
 

@@ -142,7 +142,7 @@ func TestLargeStateReachesAnOlderRelease(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, 2, func(w *world) {
-				list := w.whole(func(s *Settings) { s.hidesFragments = true })
+				list := w.whole(func(s *Settings) { s.hiddenFeatures = v08.hiddenFeatures() })
 				w.net.SetAll(memnet.Path{Cut: true})
 				if tt.burst == 0 {
 					w.net.SetAll(tt.path)

@@ -102,7 +102,7 @@ func (c *Cluster) flush(ctx context.Context, p *replication.Peer) {
 		c.mu.Unlock()
 		return
 	}
-	prefersTCP := p.NeedsTCP(now)
+	prefersTCP := p.NeedsTCP(now) || (len(b) > c.replicator.PacketLimit() && p.MayHaveRolledBack(now))
 	c.mu.Unlock()
 	var sent bool
 	if prefersTCP {
@@ -182,8 +182,13 @@ func (c *Cluster) recordSendError(p *replication.Peer, err error) {
 
 // encodeFor encodes a message for a peer, and signs it if required.
 func (c *Cluster) encodeFor(m *message.Message, node string, incarnation uint64) []byte {
+	return c.encodeSigned(m, c.members.ProtocolVersion(), node, incarnation)
+}
+
+// encodeSigned is the part of encodeFor that needs no lock.
+func (c *Cluster) encodeSigned(m *message.Message, version uint8, node string, incarnation uint64) []byte {
 	m.From = c.s.Self
-	b := m.Encode(c.members.ProtocolVersion())
+	b := m.Encode(version)
 	if c.ids.Private == nil || !m.NeedsSignature() {
 		return b
 	}

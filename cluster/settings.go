@@ -88,7 +88,7 @@ type Settings struct {
 	Random rand.Source
 
 	protocolMin, protocolMax uint8 // for upgrade tests; 0 selects the defaults
-	hidesFragments           bool  // for upgrade tests; the peers take this node for a release that reads no fragments
+	hiddenFeatures           uint8 // for upgrade tests; the peers take this node for a release without these features
 }
 
 func (s *Settings) complete() (membership.Profile, error) {

@@ -6,7 +6,7 @@ import (
 	"rhid/cluster/internal/wire"
 )
 
-// Meta is a node's memberlist metadata: at most 112 bytes, where memberlist panics above 512.
+// Meta is a node's memberlist metadata: at most 113 bytes, where memberlist panics above 512.
 // Trailing bytes are ignored.
 type Meta struct {
 	Low, High   uint8 // protocol versions
@@ -14,6 +14,7 @@ type Meta struct {
 	Key         string // the node's public key
 	signature   string // covers the preceding bytes, whose count is in signed
 	signed      int
+	Features    uint8 // of this incarnation; they follow the signature, where releases up to 0.9.0 send and read nothing
 }
 
 const metaMagic = 'R'
@@ -34,6 +35,9 @@ func ParseMeta(b []byte) (Meta, bool) {
 	m.fields(w)
 	m.signed = len(b) - len(w.Buf)
 	wire.String(w, &m.signature, ed25519.SignatureSize)
+	if len(w.Buf) > 0 {
+		wire.Byte(w, &m.Features)
+	}
 	if w.Err != nil || magic != metaMagic || m.Low > m.High {
 		return Meta{}, false
 	}
@@ -45,5 +49,9 @@ func (id *Keys) SignMeta(self string, m Meta) []byte {
 	m.Key = id.Public()
 	w := wire.Codec{Buf: []byte{metaMagic}}
 	m.fields(&w)
-	return wire.AppendString(w.Buf, id.Sign(DomainMeta, []byte(self), w.Buf))
+	w.Buf = wire.AppendString(w.Buf, id.Sign(DomainMeta, []byte(self), w.Buf))
+	if m.Features != 0 {
+		wire.Byte(&w, &m.Features)
+	}
+	return w.Buf
 }

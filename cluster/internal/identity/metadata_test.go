@@ -1,6 +1,8 @@
 package identity
 
 import (
+	"bytes"
+	"slices"
 	"testing"
 
 	"rhid/cluster/internal/record"
@@ -18,8 +20,11 @@ func TestMeta(t *testing.T) {
 	signed.Key = id.Public()
 	signed.signed = len(full) - 65
 	signed.signature = string(full[len(full)-64:])
-	if len(full) > 112 {
-		t.Errorf("%d bytes", len(full))
+	withFeatures := signed
+	withFeatures.Features = 6
+	longest := id.SignMeta("n1", withFeatures)
+	if len(longest) > 113 || !bytes.HasPrefix(longest, full) { // Older releases verify the prefix.
+		t.Errorf("%d bytes: %x", len(longest), longest)
 	}
 	for _, tt := range []struct {
 		name string
@@ -29,7 +34,8 @@ func TestMeta(t *testing.T) {
 	}{
 		{"without a key", plain, unsigned, true},
 		{"signed", full, signed, true},
-		{"with more behind it", append(full[:len(full):len(full)], 1, 2), signed, true},
+		{"with features", longest, withFeatures, true},
+		{"with more behind it", append(slices.Clone(longest), 1, 2), withFeatures, true},
 		{"with half a key", full[:30], Meta{}, false},
 		{"cut", full[:8], Meta{}, false},
 		{"of something else", []byte("X123456"), Meta{}, false},

@@ -63,6 +63,7 @@ func IsFragmentOrReceipt(b []byte) bool {
 const (
 	FeatureDeltas    = 1 // CapabilityStateDeltas
 	FeatureFragments = 2 // The sender reassembles fragments.
+	FeatureMetadata  = 4 // The sender's metadata lists its features, except FeatureDeltas, which its state gives.
 )
 
 // flagRepeated marks a fragment that is sent again. The receiver answers each with a receipt.
@@ -94,14 +95,15 @@ type Message struct {
 }
 
 // NeedsSignature reports whether the sender must sign. Records are signed by their origin,
-// but a TTL comes from the sender.
+// but a TTL comes from the sender. Every new kind must be signed, because releases up to 0.9.0 report an unsigned message
+// of a kind that they do not know as a forgery, and a peer can go back to such a release while a message is on its way.
 func (m *Message) NeedsSignature() bool {
 	switch m.Kind {
 	case Records:
 		return slices.ContainsFunc(m.Records, func(r record.Record) bool { return r.TTL.Bounded })
 	case Digest:
 		return m.Nonce != 0
-	case Hello, Want, Notice, Fragment, Receipt:
+	case Hello, Want, Notice:
 		return false
 	default:
 		return true

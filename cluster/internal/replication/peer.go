@@ -35,9 +35,9 @@ type Peer struct {
 	pendingTTLs       map[record.Key]bool // intents whose TTL it has yet to report
 	helloReceivedAt   time.Time           // its last hello, which is not signed
 	helloSentAt       time.Time
-	hellos            int            // hellos sent to it since the synchronisation began
-	round             uint64         // nonce of its last hello
-	features          uint8          // of its last hello
+	hellos            int    // hellos sent to it since the synchronisation began
+	round             uint64 // nonce of its last hello
+	olderHello        olderHello
 	stateSent         record.Version // of this node's whole state, as last sent to it
 	stateSentAt       time.Time
 	out               outbox
@@ -151,9 +151,6 @@ func (p *Peer) IsQueueFull() bool { return len(p.out.messages) >= maxQueuedMessa
 func (p *Peer) NeedsTCP(now time.Time) bool {
 	return p.MissedPings(3, now) || (p.Alive && p.hellos > 2)
 }
-
-// ReadsFragments reports whether a live peer has said in its last hello that it reassembles fragments.
-func (p *Peer) ReadsFragments() bool { return p.Alive && p.features&message.FeatureFragments != 0 }
 
 // MissingFor is how long an advertised record of the peer has failed to arrive. The time before the peer joined does
 // not count, because the records of a peer that is down or not trusted are not fetched.

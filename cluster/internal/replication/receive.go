@@ -49,7 +49,7 @@ func (x *Replicator) handleHello(p *Peer, m *message.Message, now time.Time) {
 		x.compactDeltas()
 	}
 	p.helloReceivedAt = now
-	p.features = m.Features
+	p.recordFeatures(m, now)
 	p.round = m.Nonce
 	p.out.hellosToAnswer = slices.DeleteFunc(p.out.hellosToAnswer, func(old *message.Message) bool { return old.Nonce == m.Nonce })
 	if len(p.out.hellosToAnswer) < maxQueuedMessages {

@@ -47,8 +47,8 @@ type Settings struct {
 	Wall    func() time.Time
 	Starts  uint64 // how often this node has started, including this start
 
-	// HidesFragments leaves FeatureFragments out of this node's hellos, as older releases do.
-	HidesFragments bool
+	// HiddenFeatures are left out of this node's hellos and metadata, as older releases do.
+	HiddenFeatures uint8
 
 	// Parse reads the body of a state, a delta or an intent. It runs within Unlocked.
 	Parse func(r *record.Record, text []byte) (any, error)

@@ -61,12 +61,9 @@ func (x *Replicator) dequeue(p *Peer, now time.Time) *message.Message {
 }
 
 func (x *Replicator) hello() *message.Message {
-	m := &message.Message{Kind: message.Hello, Nonce: x.Sync.nonce, Sum: x.Store.Sum()}
+	m := &message.Message{Kind: message.Hello, Nonce: x.Sync.nonce, Sum: x.Store.Sum(), Features: x.features()}
 	if own := x.StateOf(x.self); own != nil && own.ReadsDeltas() {
 		m.Features |= message.FeatureDeltas
-	}
-	if !x.HidesFragments {
-		m.Features |= message.FeatureFragments
 	}
 	return m
 }
