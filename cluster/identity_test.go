@@ -116,6 +116,47 @@ func TestReplayedKeyChangeIsRejected(t *testing.T) {
 	})
 }
 
+// A peer that has not noticed a restart signs its key change for the earlier run.
+func TestKeyChangeForAnotherRunIsDropped(t *testing.T) {
+	for _, tt := range []struct {
+		name                        string
+		isEarlier, isForged, isBare bool // A bare key change does not name the run, as up to release 0.9.0.
+		keys                        int
+		isReported                  bool
+	}{
+		{name: "for this run", keys: 2},
+		{name: "for this run, from an older release", isBare: true, keys: 2},
+		{name: "for the earlier run", isEarlier: true, keys: 1},
+		{name: "forged for this run", isForged: true, keys: 1, isReported: true},
+		{name: "forged for the earlier run", isEarlier: true, isForged: true, keys: 1, isReported: true},
+	} {
+		inWorld(t, 2, func(w *world) {
+			list := w.whole(withKeys(t))
+			run := list[0].version("n0").Hi
+			list[0] = list[0].restartWithState()
+			w.ready(list)
+			if !tt.isEarlier {
+				run = list[0].version("n0").Hi
+			}
+			change := &message.Message{Kind: message.KeyChange, Nonce: 1, Op: keyring.Add, Key: []byte("a key that is ok")}
+			switch {
+			case tt.isForged:
+				change.Incarnation = run
+				list[0].send("n1", change, testIdentity(t))
+			case tt.isBare:
+				list[0].send("n1", change, &list[1].ids.Keys)
+			default:
+				list[0].delegate().NotifyMsg(list[1].encodeSigned(change, 1, "n0", run))
+			}
+			w.pass(time.Second)
+			keys, problems := len(list[0].GossipKeys()), list[0].problemSummary()
+			if keys != tt.keys || strings.Contains(problems, string(ProblemIdentity)) != tt.isReported {
+				t.Errorf("%s: %d keys, problems: %q", tt.name, keys, problems)
+			}
+		})
+	}
+}
+
 // A reinstalled host has a new key. Peers reject it and report the remedy, and accept it once the operator trusts it.
 func TestReinstalledHostNeedsItsNewKeyTrusted(t *testing.T) {
 	inWorld(t, 3, func(w *world) {

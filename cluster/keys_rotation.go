@@ -139,8 +139,8 @@ func (c *Cluster) askKeyChange(ctx context.Context, node string, op keyring.Op, 
 	return fmt.Errorf("no answer: %w", ctx.Err())
 }
 
-// handleKeyChange applies a peer's key change. It rejects replays, which could restore a removed key. A
-// replay from an earlier incarnation of this node already fails signature verification.
+// handleKeyChange applies a peer's key change. It rejects replays, which could restore a removed key. The
+// caller has already dropped a key change that was signed for an earlier incarnation of this node.
 func (c *Cluster) handleKeyChange(p *replication.Peer, m *message.Message) {
 	err := errors.New("replayed key change")
 	if c.ids.KeyOf(m.From) == "" || m.Nonce >= c.requests.lastKeyChange[m.From] {

@@ -188,10 +188,11 @@ func (c *Cluster) encodeFor(m *message.Message, node string, incarnation uint64)
 // encodeSigned is the part of encodeFor that needs no lock.
 func (c *Cluster) encodeSigned(m *message.Message, version uint8, node string, incarnation uint64) []byte {
 	m.From = c.s.Self
-	b := m.Encode(version)
 	if c.ids.Private == nil || !m.NeedsSignature() {
-		return b
+		return m.Encode(version)
 	}
+	m.Incarnation = incarnation
+	b := m.Encode(version)
 	return wire.AppendString(b, c.ids.Sign(identity.DomainMessage, m.Receiver(node, incarnation), b))
 }
 

@@ -30,7 +30,7 @@ const (
 	Hello     Kind = 3  // nonce, the sum of all stamps, features; asks for a digest
 	Want      Kind = 4  // asks for the records of the stamps; for deltas, for all after the stamp
 	Notice    Kind = 5  // stamps of new records; the receiver fetches those that it lacks
-	KeyChange Kind = 6  // nonce, op, key; acknowledged by Answer
+	KeyChange Kind = 6  // nonce, op, key, the receiver's incarnation; acknowledged by Answer
 	Same      Kind = 8  // nonce, clock; replaces the digest when the hello's sum matches
 	Ask       Kind = 9  // nonce, subject, argument
 	Answer    Kind = 10 // nonce, error text (if any), body
@@ -81,6 +81,7 @@ type Message struct {
 	Records           []record.Record
 	Op                keyring.Op
 	Key               []byte
+	Incarnation       uint64 // of the receiver of a signed key change; releases up to 0.9.0 omit it
 	Text              string
 	Subject, Argument string
 	Body              []byte
@@ -177,6 +178,9 @@ func (m *Message) fields(w *wire.Codec) {
 		w.Uvarint(&m.Nonce)
 		wire.Byte(w, &m.Op)
 		wire.String(w, &m.Key, maxKeySize)
+		if m.Incarnation != 0 || (w.Decoding && len(w.Buf) > 1+ed25519.SignatureSize) { // More than the signature follows.
+			w.Uvarint(&m.Incarnation)
+		}
 	case Ask:
 		w.Uvarint(&m.Nonce)
 		wire.String(w, &m.Subject, wire.MaxName)
