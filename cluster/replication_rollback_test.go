@@ -177,3 +177,12 @@ func TestRestartEndsATransfer(t *testing.T) {
 		w.within(300*time.Millisecond, "the state arrives", func() bool { return n1.see("n0").State != nil })
 	})
 }
+
+// memberlist can miss a quick restart for seconds. The hello of the older release must then suffice to choose TCP.
+func TestOlderHelloPutsTCPFirst(t *testing.T) {
+	inCluster(t, 2, func(w *world, list []*member) {
+		w.net.SetAll(memnet.Path{CutPackets: true}) // No fragment gets a receipt.
+		list[0].inject("n1", &message.Message{Kind: message.Hello, Nonce: 7, Features: message.FeatureDeltas})
+		w.awaitLargeState(10*time.Millisecond, list[0], list[1], 2)
+	})
+}
