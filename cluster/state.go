@@ -115,7 +115,7 @@ type ServiceState struct {
 	// Readiness is nil unless the sender tests itself with standby probes. The value must not be modified.
 	Readiness *Readiness `json:"standby_probes,omitempty"`
 
-	// Attempt is the sender's part in a recovery, or nil if it has none. The value must not be modified.
+	// Attempt is the sender's part in a search, or nil if it has none. The value must not be modified.
 	Attempt *Attempt `json:"attempt,omitempty"`
 	// FailedPorts says where that attempt has failed (an observation). It tells one fault that the nodes share from several faults.
 	FailedPorts FailedPorts `json:"failed_ports,omitempty"`

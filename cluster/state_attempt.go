@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// Attempt is the sender's part in the recovery of a service that some site cannot reach. In a recovery the nodes try
+// Attempt is the sender's part in the search for a working route to a service that some site cannot reach. In a search the nodes try
 // their routes one after another. A round ends when every node has tried.
 type Attempt struct {
 	// Tried is the sender's verdict that its route has failed in this round.
@@ -61,7 +61,7 @@ const (
 	StepRetry    AttemptStep = "retry"     // the node takes part in the next round
 )
 
-// LastAttempt returns the sender's Attempt. It returns the zero value if the sender has no part in a recovery, or runs a
+// LastAttempt returns the sender's Attempt. It returns the zero value if the sender has no part in a search, or runs a
 // version that publishes no attempts.
 func (s ServiceState) LastAttempt() Attempt {
 	if s.Attempt == nil {

@@ -21,7 +21,7 @@ type Path struct {
 	Reflected bool `json:"reflected,omitempty"`
 	// Unreachable is the sender's verdict that clients cannot reach the VIP. The loss is confirmed, it has lasted long
 	// enough to act on, and a firewall is not a plausible cause. The verdict depends on the peers' reports: for example,
-	// it is false while a neighbour reaches the VIP.
+	// it is false while a site peer reaches the VIP.
 	Unreachable bool `json:"unreachable,omitempty"`
 
 	// Service is the result of the sender's service probes of the VIP (an observation).
@@ -42,7 +42,7 @@ type Path struct {
 	// Survey is the share of new flows that the sender has found lost (an observation). It is set only while some node has lost some.
 	Survey FlowSurvey `json:"survey,omitzero"`
 	// Filtered is the sender's verdict that only probes are dropped, and clients are not affected. The loss is
-	// confirmed, but stronger evidence shows that the VIP works: service probes are answered, a neighbour reaches the
+	// confirmed, but stronger evidence shows that the VIP works: service probes are answered, a site peer reaches the
 	// VIP, or clients are served. The verdict depends on the peers' reports, such as ServiceState.Serving.
 	Filtered bool `json:"filtered,omitempty"`
 	// Suspect is the sender's verdict that its probes are lost on a path where they are known to pass, and that its own
@@ -50,7 +50,7 @@ type Path struct {
 	Suspect bool `json:"suspect,omitempty"`
 	// Confirmed is the sender's verdict that a Suspect loss has lasted for loss_time. It stays true even if clients are served.
 	Confirmed bool `json:"confirmed,omitempty"`
-	// SoleObserver is the sender's verdict that the loss concerns only the sender: since it began, a neighbour has
+	// SoleObserver is the sender's verdict that the loss concerns only the sender: since it began, a site peer has
 	// reached the VIP, or the sender's routers have (see RoutedFrom). The likely cause is a filter against the sender's
 	// probes. The verdict depends on the peers' reports.
 	SoleObserver bool `json:"sole_observer,omitempty"`
@@ -64,7 +64,7 @@ type Path struct {
 	// reach an announcing node's uplink or router (an observation). So the sender is not cut off from that node's site.
 	SiteReached bool `json:"site_reached,omitempty"`
 	// PassedInSite means that path probes of the VIP from the sender's site have been answered before (an observation,
-	// possibly learnt from a neighbour). It is set only while a peer in that site has no answer of its own yet.
+	// possibly learnt from a site peer). It is set only while a peer in that site has no answer of its own yet.
 	PassedInSite bool `json:"passed_in_site,omitempty"`
 	// PortsPassed means that every port has accepted the sender's service probes before (an observation). It is set only
 	// while a peer in the sender's site has no result for its own service probes.
