@@ -15,6 +15,7 @@ import (
 	"rhid/checks"
 	"rhid/checks/checktest"
 	"rhid/checks/host"
+	"rhid/internal/test/lab"
 )
 
 const (
@@ -62,7 +63,7 @@ func startLimitedProxy(t *testing.T, globalMaxconn int) *limitedProxy {
 	if err := os.WriteFile(file, fmt.Appendf(nil, limitedConfig, socket, globalMaxconn, proxyMaxconn), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	p := &limitedProxy{server: startServer(t, "tcp 8404", "haproxy", "-db", "-f", file), t: t}
+	p := &limitedProxy{server: startServer(t, "tcp 8404", lab.HAProxy(t), "-db", "-f", file), t: t}
 	p.tcp = p.prober(&tcpOptions{}, "127.0.0.1", 8001, host.Backlog{ConnectsOnly: true}.NewGuard())
 	p.http = p.prober(&httpOptions{Path: "/"}, "127.0.0.1", 8404, host.Backlog{}.NewGuard())
 	p.socket = p.prober(&haproxyOptions{haproxyAccess: haproxyAccess{Socket: socket, Backend: "echo"}, WatchMaxconn: true}, "", 0, nil)

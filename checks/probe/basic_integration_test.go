@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"rhid/checks"
+	"rhid/internal/test/lab"
 )
 
 // webConfig has a path for each state. The %s after the port is for TLS options. Backend late has a server
@@ -39,7 +40,7 @@ func startWeb(t *testing.T, port int, secure string) *server {
 	if err := os.WriteFile(path, fmt.Appendf(nil, webConfig, port, secure), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	return startServer(t, fmt.Sprint("tcp ", port), "haproxy", "-db", "-f", path)
+	return startServer(t, fmt.Sprint("tcp ", port), lab.HAProxy(t), "-db", "-f", path)
 }
 
 // The http and https checks against HAProxy, which selects the certificate by SNI, and against openssl.

@@ -19,6 +19,7 @@ import (
 
 	"rhid/checks"
 	"rhid/checks/checktest"
+	"rhid/internal/test/lab"
 )
 
 // haproxyConfig has a backend for each failure mode, behind its own frontend. Only backend pair has health
@@ -105,7 +106,7 @@ func startHAProxy(t *testing.T) (*server, string) {
 	if err := os.WriteFile(path, fmt.Appendf(nil, haproxyConfig, dir), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	ha := startServer(t, "tcp 8404", "haproxy", "-db", "-f", path)
+	ha := startServer(t, "tcp 8404", lab.HAProxy(t), "-db", "-f", path)
 	socket := filepath.Join(dir, "admin.sock")
 	// HAProxy creates the socket last, after all ports are open.
 	for end := time.Now().Add(probeLimit); ; time.Sleep(5 * time.Millisecond) {

@@ -13,6 +13,7 @@ import (
 	"rhid/checks"
 	"rhid/checks/checktest"
 	"rhid/checks/internal/procexit"
+	"rhid/internal/test/lab"
 )
 
 // In each mode, the check must name a process whose exit ends HAProxy.
@@ -26,7 +27,7 @@ func TestHAProxyNamesItsProcess(t *testing.T) {
 				if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 					t.Fatal(err)
 				}
-				startServer(t, "tcp 8404", "haproxy", append(strings.Fields(mode), "-f", file)...)
+				startServer(t, "tcp 8404", lab.HAProxy(t), append(strings.Fields(mode), "-f", file)...)
 				options := haproxyOptions{haproxyAccess: haproxyAccess{Socket: filepath.Join(dir, "user.sock"), Backend: "atm"}, WatchExit: true}
 				p, err := newProber(&options, checks.Target{Limit: probeLimit})
 				if err != nil {

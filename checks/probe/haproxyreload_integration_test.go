@@ -12,6 +12,7 @@ import (
 
 	"rhid/checks"
 	"rhid/checks/checktest"
+	"rhid/internal/test/lab"
 )
 
 const haproxyPreamble = `
@@ -53,7 +54,7 @@ func (h *reloadableHAProxy) load(t *testing.T, proxies string) {
 	if old != nil {
 		args = append(args, "-st", strconv.Itoa(old.cmd.Process.Pid))
 	}
-	h.process = startServer(t, "tcp 8404", "haproxy", args...)
+	h.process = startServer(t, "tcp 8404", lab.HAProxy(t), args...)
 	if old != nil {
 		_ = old.cmd.Wait() // the new process terminates it
 	}

@@ -72,6 +72,7 @@ func buildRoot(hostname string, binds []bind) error {
 		return fmt.Errorf("making the mounts private: %w", err)
 	}
 	var trees []tree
+	binds = append(binds, haproxyBinds()...)
 	for _, dev := range []string{"null", "zero", "full", "random", "urandom", "tty"} {
 		binds = append(binds, bind{source: "/dev/" + dev, target: "/dev/" + dev})
 	}
@@ -102,7 +103,7 @@ func buildRoot(hostname string, binds []bind) error {
 	if err := mountProc(); err != nil {
 		return err
 	}
-	return errors.Join(makeRunDirs(), nameNode(hostname), extendFRRStartTimeout())
+	return errors.Join(makeRunDirs(), nameNode(hostname), extendFRRStartTimeout(), replaceHAProxy())
 }
 
 // pivotToOverlay switches the root to an overlay of the host's root file system, with writes kept in memory.
