@@ -43,6 +43,8 @@ type Result struct {
 	Confirmed bool `json:"-"`
 	// OnBackups is set, with Degraded, when a proxy has only backup servers left.
 	OnBackups bool `json:"-"`
+	// ServersFailing is set, with OK, when a proxy's latest checks of its servers have failed, but it has not marked them down yet.
+	ServersFailing bool `json:"-"`
 
 	// Warning is set when a command exited with status 1 and this counted as OK.
 	Warning bool `json:"warning,omitempty"`
@@ -166,6 +168,8 @@ type Event struct {
 	Result      Result    // of the last probe
 	LastGood    time.Time // start of the last successful probe; zero for a passive check
 	Onset       time.Time // midway between the last two probes with different results: when the target probably changed
+
+	ServersFailing bool // Still Up, but the proxy's latest checks of its servers have failed.
 }
 
 // Status is a snapshot of one check, for display.

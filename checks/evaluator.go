@@ -10,20 +10,21 @@ type evaluator struct {
 	slow     *slowness    // nil without a latency rule
 
 	reportedState
-	warned      bool   // the last success was degraded
-	foundFull   bool   // the last conclusive result was "full"
-	foundIdle   bool   // that result could not rule out a hang
-	usesBackups bool   // the last conclusive result had only backup servers
-	blindReason string // why this host cannot probe
-	detail      string // from the last result, or the last counts that had one
+	warned       bool   // the last success was degraded
+	foundFull    bool   // the last conclusive result was "full"
+	foundIdle    bool   // that result could not rule out a hang
+	usesBackups  bool   // the last conclusive result had only backup servers
+	foundFailing bool   // the last conclusive result had servers that fail their checks
+	blindReason  string // why this host cannot probe
+	detail       string // from the last result, or the last counts that had one
 
 	programIsGone bool // The watched process has exited, and the probes have failed since. The Runner sets it.
 }
 
 // reportedState is the visible state of a check. Each change of it is an Event.
 type reportedState struct {
-	state                                                          State
-	degraded, full, mayHang, onBackups, exited, maintenance, blind bool
+	state                                                                          State
+	degraded, full, mayHang, onBackups, serversFailing, exited, maintenance, blind bool
 }
 
 // criteria are the settings by which a check is evaluated.
@@ -97,6 +98,7 @@ func (e *evaluator) observe(res Result) {
 		e.foundFull = res.OK && res.Full
 		e.foundIdle = res.MayHang
 		e.usesBackups = res.OnBackups
+		e.foundFailing = res.ServersFailing
 		c := Counts{Fail: 1}
 		if res.OK {
 			c = Counts{OK: 1, Latency: res.Took}
@@ -158,6 +160,7 @@ func (e *evaluator) decide() {
 	e.full = e.state == Up && e.foundFull
 	e.mayHang = e.full && e.foundIdle
 	e.onBackups = e.state == Up && e.usesBackups
+	e.serversFailing = e.state == Up && e.foundFailing
 	e.exited = e.state == Up && e.programIsGone
 }
 

@@ -170,6 +170,7 @@ func (c common) applyCommonSettings(res Result) Result {
 func inverted(res Result) Result {
 	res.PID = 0
 	res.OnBackups = false
+	res.ServersFailing = false
 	switch {
 	case res.OK:
 		res.OK = false

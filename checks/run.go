@@ -251,8 +251,13 @@ func (r *Runner) report(e *entry, at time.Time) {
 	e.event = &Event{
 		ID: e.spec.ID, State: is.state, Degraded: is.degraded, Full: is.full, MayHang: is.mayHang, Maintenance: is.maintenance, Blind: is.blind,
 		OnBackups: is.onBackups, Exited: is.exited, At: at, Why: e.judge.why(), Result: last, LastGood: e.lastGood, Onset: e.onset,
+		ServersFailing: is.serversFailing,
 	}
 	async.Signal(r.wakeUp)
+	was.serversFailing = is.serversFailing
+	if is == was { // One lost check of a server is not worth a line.
+		return
+	}
 	r.queueLog(slog.LevelInfo, "check changed its state",
 		slog.String("check", e.spec.Name), slog.String("target", e.spec.Target), slog.String("state", is.state.String()),
 		slog.Bool("degraded", is.degraded), slog.Bool("blind", is.blind), slog.Bool("maintenance", is.maintenance),

@@ -174,13 +174,16 @@ func (p *haproxyProbe) judge(ctx context.Context, b *haproxyBackend, row *haprox
 	}
 	res := checks.Result{OK: true, Confirmed: p.WatchServers, OnBackups: p.isOnBackups(b)}
 	res.Detail = strings.Join(append([]string{describeRow(b, row)}, rates...), "; ")
-	unchecked := b.failUnchecked()
+	unchecked := b.assumeDown(func(s *haproxyRow) bool { return s.unchecked })
 	if len(p.missingServers(b, row)) > 0 || p.isOnBackups(b) != res.OnBackups {
 		return p.inconclusive(unchecked, len(b.servers))
 	}
 	if res.OnBackups {
 		res.Degraded = true
 		res.Detail = "only backup servers are up"
+	}
+	if p.WatchServers && b.assumeDown(func(s *haproxyRow) bool { return s.failing }) > 0 {
+		res.ServersFailing = len(p.missingServers(b, row)) > 0
 	}
 	if !p.WatchMaxconn {
 		return res

@@ -31,6 +31,7 @@ type haproxyRow struct {
 	counters haproxyCounters
 
 	unchecked bool // up only because HAProxy assumes so until its first health check
+	failing   bool // still up, although its latest health check has failed
 }
 
 // haproxyCounters count since the start of HAProxy.
@@ -197,6 +198,7 @@ func newHAProxyRow(rec []string, columns []string) (row haproxyRow, err error) {
 	// A server that tracks another has no check status, but starts as "UP 1/N" like it.
 	tracksUnchecked := get("tracked") != "" && strings.HasPrefix(row.status, "UP 1/")
 	row.unchecked = (strings.HasPrefix(row.status, "UP") && strings.HasSuffix(get("check_status"), "INI")) || tracksUnchecked
+	row.failing = strings.HasPrefix(row.status, "UP ") && strings.Contains(row.status, "/") && !row.unchecked
 	// An empty field is 0: HAProxy omits values that do not apply to a row.
 	number := func(col string) uint64 {
 		text := get(col)
@@ -310,21 +312,21 @@ func (b *haproxyBackend) active() (up, all, percent int) {
 	return up, all, percent
 }
 
-// failUnchecked marks the unchecked servers as down, and returns their number.
-func (b *haproxyBackend) failUnchecked() (unchecked int) {
+// assumeDown marks the servers that pass a test as down, and returns their number.
+func (b *haproxyBackend) assumeDown(passes func(*haproxyRow) bool) (marked int) {
 	usable := false
 	for i := range b.servers {
 		s := &b.servers[i]
-		if s.unchecked {
+		if passes(s) {
 			s.status = "DOWN"
-			unchecked++
+			marked++
 		}
 		usable = usable || (s.up() && s.weight > 0)
 	}
-	if unchecked > 0 && !usable {
+	if marked > 0 && !usable {
 		b.sum.status = "DOWN"
 	}
-	return unchecked
+	return marked
 }
 
 // haproxyColumns is several times the number of columns in HAProxy's statistics.
