@@ -150,6 +150,7 @@ func (s *service) updateFitness(network evidence.Summary, shared *surroundings) 
 	}
 	s.withholdFitness(&state)
 	s.returnBehindSuccessor(state.Fitness)
+	s.doubtServers(&state)
 	state.Depends = services.Dependency(s.health.Outcome.Blame)
 	state.Penalty = s.health.Penalty
 	state.OnBackups = backups.Code != "" || (in.SiteHasLeft && state.Fitness == services.Trial)

@@ -95,8 +95,12 @@ func (c *Checks) Configure() {
 
 // Apply takes a check's new state, and returns the services that use the check.
 func (c *Checks) Apply(event checks.Event) []string {
-	c.node.Record(slog.LevelInfo, status.Checked(event))
 	current := c.byID[event.ID]
+	if current != nil && current.differsOnlyInFailingServers(status.CheckOf(event)) {
+		current.ServersFailing = event.ServersFailing
+		return current.users
+	}
+	c.node.Record(slog.LevelInfo, status.Checked(event))
 	if current == nil {
 		return nil
 	}
@@ -108,6 +112,15 @@ func (c *Checks) Apply(event checks.Event) []string {
 	current.timedOut = event.Result.Cause == checks.CauseTimeout
 	current.noAnswer = current.timedOut || event.Result.Cause == checks.CauseRefused || event.Result.Cause == checks.CauseNetwork
 	return current.users
+}
+
+// differsOnlyInFailingServers reports whether a proxy has only begun or ceased to count failed checks of its servers.
+// That is no change of the health check, so it is not worth a record in the journal.
+func (c *check) differsOnlyInFailingServers(next status.Check) bool {
+	differs := next.ServersFailing != c.ServersFailing
+	next.ServersFailing = c.ServersFailing
+	next.Detail = c.Detail
+	return differs && next == c.Check
 }
 
 // Users returns the services that use a check, and by when the check will have its next result.

@@ -129,6 +129,11 @@ func (s *Service) OnBackups() bool {
 	return s.Outcome.Degraded && slices.ContainsFunc(s.view.Model.Members, isOnBackups)
 }
 
+// ServersFailing reports whether a health check finds that the proxy's servers fail their checks, and are not marked down yet.
+func (s *Service) ServersFailing() bool {
+	return slices.ContainsFunc(s.view.Model.Members, func(id string) bool { return s.checks.byID[id].ServersFailing })
+}
+
 func (s *Service) describeExit() string {
 	conf := s.view.Model
 	i := slices.IndexFunc(conf.Members, func(id string) bool { return s.checks.byID[id].Exited })

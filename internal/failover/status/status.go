@@ -121,13 +121,15 @@ type Check struct {
 	Detail      string
 	Blind       time.Time // when this host became unable to probe; zero while it can
 	DownSince   time.Time // when the check was last reported to be down; zero in any other state
+
+	ServersFailing bool
 }
 
 // CheckOf converts a health check event to a Check.
 func CheckOf(e checks.Event) Check {
 	c := Check{
 		State: e.State, Degraded: e.Degraded, Full: e.Full, MayHang: e.MayHang, OnBackups: e.OnBackups, Exited: e.Exited,
-		Maintenance: e.Maintenance, Detail: e.Why,
+		Maintenance: e.Maintenance, Detail: e.Why, ServersFailing: e.ServersFailing,
 	}
 	if e.Blind {
 		c.Blind = e.At

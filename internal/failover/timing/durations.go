@@ -83,11 +83,19 @@ const (
 
 // These durations are for the servers behind the proxy.
 const (
-	// ServerSpread is the longest expected time between two nodes learning that the same server has failed or recovered.
-	ServerSpread = 600 * time.Millisecond
+	// ServerSpread is how long after one proxy has marked its servers down every other node knows that their checks have begun to fail.
+	ServerSpread = 650 * time.Millisecond
+	// ServerReturnSpread is the longest expected time between two nodes learning that the same server is back.
+	ServerReturnSpread = 1300 * time.Millisecond
+	// SilentServerSpread is the longest expected time between two proxies marking the same silent server down. The proxy that has
+	// clients is the faster one.
+	SilentServerSpread = 2500 * time.Millisecond
 	// OnBackups is how long a node goes on serving while its proxy has only backup servers left, before it lets another node take over. It is
 	// longer than a quick restart of a server.
 	OnBackups = 4 * time.Second
+	// SlowProxy is how long an active node waits for a site peer's proxy to notice dead servers, while the backups serve its clients.
+	// It outlasts HAProxy's default timers twice.
+	SlowProxy = 30 * time.Second
 )
 
 // These durations are for handovers.

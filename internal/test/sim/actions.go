@@ -176,6 +176,10 @@ func (s *Script) act(verb string, a *action) {
 		backups := a.oneOf([]string{"all", "active"}) == "active"
 		hosts := a.hosts()
 		a.during(func(on bool) { each(hosts, func(h *Host) { w.LoseServers(h, backups, on) }) })
+	case "slow-proxy":
+		hosts := a.hosts()
+		delay := a.duration()
+		each(hosts, func(h *Host) { h.serverVerdictDelay = delay })
 	case "flap":
 		s.actOnFlap(a)
 	default:

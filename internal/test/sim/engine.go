@@ -356,7 +356,7 @@ func (n *node) reportChecks() {
 		exited := state == checks.Up && n.proxy == proxyHasExited
 		events = append(events, checks.Event{
 			ID: s.Members[0], State: state, Exited: exited, Degraded: onBackups, OnBackups: onBackups, At: n.w.now,
-			Result: checks.Result{Confirmed: lacksServers},
+			Result: checks.Result{Confirmed: lacksServers}, ServersFailing: state == checks.Up && n.reportedServers == failingServers,
 		})
 		events = append(events, n.groupCheckResults(s)...)
 	}

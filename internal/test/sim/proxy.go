@@ -45,13 +45,20 @@ const (
 	allServers serverState = iota
 	onlyBackups
 	noServers
+	failingServers // The proxy's checks of all servers have begun to fail. Only a health check reports this state.
 )
 
-// serverCheckStagger is how much later each host's health check sees a change of the servers than that of the host before.
-const serverCheckStagger = 150 * time.Millisecond
+// The times after which a health check learns of refusing servers, with the file of `rhid init`.
+const (
+	// serverCheckStagger is how much later each host's proxy checks a server than that of the host before.
+	serverCheckStagger = 250 * time.Millisecond
+	// serverFallTime lies between a proxy's first failed check of a server and its verdict.
+	serverFallTime = 450 * time.Millisecond
+)
 
 // LoseServers fails the servers behind the proxy of all a host's services, or repairs them. The backup servers may stay up.
-// A health check with watch_servers reports that a moment later, and on the first host first.
+// A health check with watch_servers reports that a moment later, and on the first host first. Before a failure of all servers it
+// reports that they fail their checks.
 func (w *World) LoseServers(h *Host, keepsBackups, loses bool) {
 	switch {
 	case !loses:
@@ -62,12 +69,22 @@ func (w *World) LoseServers(h *Host, keepsBackups, loses bool) {
 		h.servers = noServers
 	}
 	w.noteFault("servers", h.Name, loses)
-	delay := time.Duration(1+slices.Index(w.Hosts, h)%4) * serverCheckStagger
-	w.rearm(&h.serverCheckDue, w.now.Add(delay), func() {
-		h.reportedServers = h.servers
+	report := func(state serverState) {
+		h.reportedServers = state
 		if h.On {
 			w.driver.ChecksChanged(h)
 		}
+	}
+	nextCheck := time.Duration(1+slices.Index(w.Hosts, h)%4) * serverCheckStagger
+	w.rearm(&h.serverCheckDue, w.now.Add(nextCheck), func() {
+		if !loses {
+			report(allServers)
+			return
+		}
+		if h.servers == noServers && h.reportedServers == allServers {
+			report(failingServers)
+		}
+		w.rearm(&h.serverCheckDue, w.now.Add(serverFallTime+h.serverVerdictDelay), func() { report(h.servers) })
 	})
 }
 

@@ -164,6 +164,7 @@ type Host struct {
 	proxy                    proxyState
 	servers, reportedServers serverState // as they are, and as the health check last found them
 	serverCheckDue           time.Time
+	serverVerdictDelay       time.Duration // how much longer than usual the proxy takes to mark a server down
 	proxyCheckDue            time.Time
 	sessionTimer             time.Time
 }
