@@ -72,12 +72,12 @@ func TestInitWritesHAProxyForOSPF(t *testing.T) {
   bind 10.255.0.10:8011 transparent
   bind [fd00:255::10]:8001 transparent
   bind [fd00:255::10]:8011 transparent
-  server atm-1 10.9.1.1 check port 8001 tcp-ut 10s
-  server atm-2 [fd00:9::1] check port 8001 tcp-ut 10s
+  server atm-1 10.9.1.1 check port 8001 tcp-ut 30s
+  server atm-2 [fd00:9::1] check port 8001 tcp-ut 30s
 
 listen pos
   bind 10.255.0.20:8080 transparent
-  server pos-1 [fd00:9::2]:9000 check tcp-ut 10s
+  server pos-1 [fd00:9::2]:9000 check tcp-ut 30s
 `
 	_, got, _ := strings.Cut(files["haproxy.cfg"], "\nlisten ")
 	if diff := cmp.Diff(want, got); diff != "" {
@@ -92,7 +92,7 @@ func TestInitWritesHAProxyForEachSite(t *testing.T) {
 	_, out, files := initFiles(t, flags)
 	got := map[string][]string{}
 	for name, text := range files {
-		for _, line := range regexp.MustCompile(`(?m)^  server \S+ (\S+) check.* tcp-ut 10s(.*)$`).FindAllStringSubmatch(text, -1) {
+		for _, line := range regexp.MustCompile(`(?m)^  server \S+ (\S+) check.* tcp-ut 30s(.*)$`).FindAllStringSubmatch(text, -1) {
 			got[name] = append(got[name], line[1]+line[2])
 		}
 	}

@@ -12,16 +12,17 @@ import (
 
 // How long HAProxy takes at most to mark a server down. Its statistics do not show its timers, so the estimates assume them.
 const (
-	// With the timers that rhid init writes: inter 300ms, fastinter 5ms and fall 10. A check times out after inter.
-	tunedRefusalTime = 350 * time.Millisecond
-	tunedSilenceTime = 3400 * time.Millisecond
+	// With the timers that rhid init writes: inter 1s, fastinter 150ms, fall 4 and timeout connect 600ms. These are the times of a
+	// proxy without clients, such as a standby's, for which the active node waits.
+	tunedRefusalTime = 1450 * time.Millisecond
+	tunedSilenceTime = 3850 * time.Millisecond
 	// With HAProxy's defaults: inter 2s and fall 3.
 	defaultRefusalTime = 6 * time.Second
 	defaultSilenceTime = 12 * time.Second
 )
 
-// ServerSpread is how much later than one node another may learn that a server has failed or returned, with watch_servers.
-const ServerSpread = tunedRefusalTime + checks.ConfirmedInterval
+// ServerSpread is how long an active node with watch_servers waits, after its servers have failed, for the other nodes to notice.
+const ServerSpread = 650 * time.Millisecond
 
 // failureTime returns how long an active check takes at most to go down, if its probes time out, and the rule that decides.
 func failureTime(check *Check) (longest time.Duration, rule string) {
@@ -75,7 +76,7 @@ func (c *Config) failedServersOutages(s *Service) (refusing, silent services.Out
 				checkTime = checks.ConfirmedInterval
 			}
 			checkTime += ServerSpread
-			by = "HAProxy; rhid cannot read its timers, and assumes those that rhid init writes"
+			by = "HAProxy; rhid cannot read its timers, and assumes those that rhid init writes since 0.10.0"
 			advice = ""
 		}
 		if s.DNSOnly() {

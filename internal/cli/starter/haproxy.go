@@ -42,7 +42,7 @@ func (s Service) ServerLines(site string) (lines []string) {
 		if server.Address.Port() == 0 { // HAProxy connects to the client's port, and must be told which port to check.
 			target = fmt.Sprintf("%s check port %d", strings.TrimSuffix(server.Address.String(), ":0"), s.Ports[0])
 		}
-		line := fmt.Sprintf("server %s-%d %s tcp-ut 10s", s.Name, i+1, target)
+		line := fmt.Sprintf("server %s-%d %s tcp-ut 30s", s.Name, i+1, target)
 		if !isLocal(server) && slices.ContainsFunc(s.Servers, isLocal) {
 			line += " backup"
 		}

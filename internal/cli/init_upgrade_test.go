@@ -1,0 +1,46 @@
+package cli
+
+import (
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"rhid/internal/test/testfile"
+)
+
+// The command of the upgrade page must give a file of 0.9.0 the settings of a new one, also if it is run twice.
+func TestUpgradePageCorrectsHAProxysTimers(t *testing.T) {
+	page := testfile.Read(t, testfile.Root(t), "docs/how-to/upgrading.md")
+	command := regexp.MustCompile(`(?s)lb-bj-1# (sed -i .*? haproxy\*\.cfg)\n`).FindStringSubmatch(page)
+	if command == nil {
+		t.Fatal("the page has no command that edits HAProxy's files")
+	}
+	_, _, files := initFiles(t, flagsWithoutServices+"--vip 10.255.0.10 --port 80 --haproxy 10.9.1.1:90,10.9.1.2:90")
+	dir := t.TempDir()
+	testfile.Write(t, filepath.Join(dir, "haproxy.cfg"), testfile.Read(t, "testdata", "haproxy-0.9.0.cfg"), 0o600)
+	for range 2 {
+		edit := exec.Command("sh", "-c", command[1])
+		edit.Dir = dir
+		if out, err := edit.CombinedOutput(); err != nil {
+			t.Fatalf("%v: %s", err, out)
+		}
+		if diff := cmp.Diff(sortedSettings(files["haproxy.cfg"]), sortedSettings(testfile.Read(t, dir, "haproxy.cfg"))); diff != "" {
+			t.Errorf("(-rhid init +corrected file):\n%s", diff)
+		}
+	}
+}
+
+func sortedSettings(file string) (settings []string) {
+	for line := range strings.Lines(file) {
+		if setting, _, _ := strings.Cut(line, "#"); strings.TrimSpace(setting) != "" {
+			settings = append(settings, strings.TrimSpace(setting))
+		}
+	}
+	slices.Sort(settings)
+	return settings
+}
