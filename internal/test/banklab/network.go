@@ -144,6 +144,12 @@ func (n *Network) AwaitServicesAtHome() {
 	}
 }
 
+// ReloadHAProxy starts a new worker with the node's present file. The old worker keeps its connections.
+func (n *Network) ReloadHAProxy(node string) {
+	n.tb.Helper()
+	n.Node(node).Must("sh", "-c", "haproxy -D -f /etc/haproxy/haproxy.cfg -sf $(pgrep -n -x haproxy)")
+}
+
 func start(tb testing.TB, protocol Protocol, generated string, options lab.Options) *Network {
 	tb.Helper()
 	options.Binds = map[string]string{"/lab/generated": generated}

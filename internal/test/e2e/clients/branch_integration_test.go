@@ -20,7 +20,7 @@ func startDeployment(t *testing.T, d banklab.Deployment) *bank {
 	n.Node("srv-bj").ServeBackend(9000)
 	n.Node("srv-sh").ServeBackend(9000)
 	n.AwaitServicesAtHome()
-	return &bank{Cluster: labcluster.Join(t, n.Lab, banklab.Nodes()...), t: t, client: n.Node("client-bj")}
+	return &bank{Cluster: labcluster.Join(t, n.Lab, banklab.Nodes()...), t: t, client: n.Node("client-bj"), network: n}
 }
 
 // branch is a client that opens ten connections a second to the service atm.

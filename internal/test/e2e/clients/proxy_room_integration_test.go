@@ -47,8 +47,9 @@ defaults
 type bank struct {
 	*labcluster.Cluster
 
-	t      *testing.T
-	client *lab.Node
+	t       *testing.T
+	client  *lab.Node
+	network *banklab.Network // nil unless it is the reference deployment
 }
 
 func startBank(t *testing.T, editHAProxy func(string) string) *bank {

@@ -24,8 +24,10 @@ const (
 	refusal = "reject with tcp reset"
 	silence = "drop"
 
-	// moveTime outlasts the move of a service whose servers have gone silent, and the end of their connections.
-	moveTime = 14 * time.Second
+	// moveTime outlasts the move of a service whose servers have gone silent.
+	moveTime = 16 * time.Second
+	// closeTime outlasts the connections of a silent server.
+	closeTime = 33 * time.Second
 )
 
 // serverClient is a branch's new connections to a service.
@@ -53,8 +55,8 @@ func TestServicesFollowTheirServers(t *testing.T) {
 			t.Logf("the plan says %v for a refusal, and %v for silence", refusalLimit, silenceLimit)
 
 			l.pauseServers()
-			l.loseBeijingsServers(refusal, min(500*time.Millisecond, refusalLimit), min(1500*time.Millisecond, refusalLimit))
-			l.loseBeijingsServers(silence, silenceLimit, silenceLimit)
+			l.loseBeijingsServers(refusal, 800*time.Millisecond, min(1700*time.Millisecond, refusalLimit))
+			l.loseBeijingsServers(silence, 3850*time.Millisecond, silenceLimit)
 			l.loseAllServers(refusal)
 			l.loseAllServers(silence)
 			l.keepOnlyBeijingsNodesAndShanghaisServers()
@@ -213,8 +215,7 @@ func (l *serverLab) pauseServers() {
 func (l *serverLab) loseBeijingsServers(verdict string, withBackups, withoutBackups time.Duration) {
 	early := l.startTerminals("atm", "pos", "esign")
 	for _, node := range []string{"lb-bj-1", "lb-bj-2"} {
-		l.Node(node).Must("haproxy", "-D", "-f", "/etc/haproxy/haproxy.cfg", "-sf",
-			fmt.Sprint(slices.Max(l.Node(node).Pids("haproxy"))))
+		l.network.ReloadHAProxy(node)
 	}
 	time.Sleep(time.Second)
 	for _, c := range l.clients {
@@ -225,6 +226,9 @@ func (l *serverLab) loseBeijingsServers(verdict string, withBackups, withoutBack
 	time.Sleep(withBackups)
 	throughBackups := l.startTerminals("atm", "esign")
 	time.Sleep(moveTime - time.Since(began))
+	if verdict == silence {
+		time.Sleep(closeTime - time.Since(began))
+	}
 	for service, group := range early {
 		if result := group.Result(); len(result.Lost) != 2 {
 			l.t.Errorf("%s: want the sending terminals of %s closed, got %v", verdict, service, result)

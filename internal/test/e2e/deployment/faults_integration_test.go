@@ -27,8 +27,8 @@ const (
 const (
 	// pageWait is longer than any critical alert needs to reach the pager. A fault lasts that long, so that a needless page would come.
 	pageWait = 25 * time.Second
-	// deadServerWait is the time in which a silent server's terminals are closed: HAProxy's tcp-ut of 10 s, and their next request.
-	deadServerWait = 13 * time.Second
+	// deadServerWait is the time in which a silent server's terminals are closed: HAProxy's tcp-ut of 30 s, and their next request.
+	deadServerWait = 33 * time.Second
 	// standbyFaultWait is the time in which docs/how-to/standbys.md promises to report a blocked standby.
 	standbyFaultWait = 40 * time.Second
 )
@@ -122,7 +122,6 @@ func (d *deployment) loseServer() {
 		d.T.Errorf("want the terminals of one server closed within %v, got %v", deadServerWait, result)
 	}
 	d.Lab.Node(d.branches[0]).CountNewConnections(atm.address(), options.Held) // They reconnect.
-	time.Sleep(pageWait - deadServerWait)
 	if later := terminals.Stop(); len(later.Lost) > len(result.Lost) {
 		d.T.Errorf("more terminals were lost after %v: %v", deadServerWait, later)
 	}

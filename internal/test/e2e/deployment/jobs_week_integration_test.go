@@ -35,6 +35,7 @@ func TestWeek(t *testing.T) {
 		d.follow(d.setupStepsOfRelease(lab.LatestRelease))
 		d.startClients(atm, pos, counter, esign)
 		d.step("upgrade", d.upgrade)
+		d.step("upgrade HAProxy's timers", func() { d.follow(d.section(d.page(upgradingPage), "From 0.9.0")) })
 		d.runWeek()
 	})
 	t.Run("OSPF", func(t *testing.T) {
