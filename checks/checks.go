@@ -62,6 +62,8 @@ type Result struct {
 
 	// PID, if set, is a process that the target needs. The Runner probes again as soon as it exits; see Event.Exited.
 	PID int `json:"-"`
+	// Unwatched says why no process is watched, although the check asks for that.
+	Unwatched string `json:"-"`
 	// Counts is the traffic that a passive probe observed. The rules evaluate it instead of OK, which then
 	// only means that the observation succeeded.
 	Counts *Counts `json:"counts,omitempty"`

@@ -24,6 +24,7 @@ const (
 type exitWatch struct {
 	pid      int       // 0 if no process is known to run
 	stop     func()    // nil if that process cannot be watched
+	failure  string    // why it cannot
 	exitedAt time.Time // when the last process exited; zero once another is watched
 }
 
@@ -33,6 +34,7 @@ func (w *exitWatch) release() {
 	}
 	w.pid = 0
 	w.stop = nil
+	w.failure = ""
 }
 
 // probesQuickly reports whether a check is still up although its process has just exited.
@@ -52,23 +54,30 @@ func (e *entry) noteExit(res Result, now time.Time) (changed bool) {
 	return e.judge.programIsGone != wasGone
 }
 
-// watchProcess moves a check's watch to a process, or ends it if pid is 0.
-func (r *Runner) watchProcess(e *entry, pid int) {
-	if pid == e.exit.pid {
+// watchProcess moves a check's watch to a process, or ends it if pid is 0. A watch that has failed is tried again.
+func (r *Runner) watchProcess(e *entry, pid int, now time.Time) {
+	if pid == e.exit.pid && e.exit.failure == "" {
 		return
 	}
+	hadFailed := e.exit.failure != ""
 	e.exit.release()
 	if pid == 0 {
 		return
 	}
 	stop, err := procexit.Watch(pid, func() { r.processExited(e, pid) })
-	if errors.Is(err, procexit.ErrExited) { // Its workers may answer for a moment longer.
-		return
+	switch {
+	case errors.Is(err, procexit.ErrExited): // It has exited since the probe, or its workers answer for a moment longer.
+		if e.exit.exitedAt.IsZero() {
+			e.exit.exitedAt = now
+		}
+	case err != nil:
+		if !hadFailed {
+			r.queueLog(slog.LevelWarn, "watch_exit has no effect", slog.String("check", e.spec.Name), slog.String("error", err.Error()))
+		}
+		e.exit = exitWatch{pid: pid, failure: err.Error()}
+	default:
+		e.exit = exitWatch{pid: pid, stop: stop}
 	}
-	if err != nil {
-		r.queueLog(slog.LevelWarn, "watch_exit has no effect", slog.String("check", e.spec.Name), slog.String("error", err.Error()))
-	}
-	e.exit = exitWatch{pid: pid, stop: stop}
 }
 
 // processExited has a check probed at once, unless it has been removed or watches another process by now.

@@ -37,6 +37,6 @@ func (r *Runner) recordProbe(e *entry, res Result, now time.Time) {
 		r.record(e, res)
 	}
 	if res.OK || res.PID != 0 {
-		r.watchProcess(e, res.PID)
+		r.watchProcess(e, res.PID, now)
 	}
 }

@@ -1,6 +1,7 @@
 package checks
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -291,6 +292,7 @@ func (e *entry) status() Status {
 	st.Causes = maps.Clone(st.Causes)
 	st.Streak = judge.base.streak()
 	st.Why = judge.why()
+	st.Last.Unwatched = cmp.Or(st.Last.Unwatched, e.exit.failure)
 	st.NextRun = e.next
 	st.Interval = Millis(e.step())
 	if judge.rate != nil {

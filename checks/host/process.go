@@ -65,10 +65,12 @@ type processProbe struct {
 
 	pids      []string // found by the last scan
 	scannedAt time.Time
+
+	hasForeignPIDs bool // See showsForeignPIDs.
 }
 
 func (o *processOptions) Prober(checks.Target) (checks.Prober, error) {
-	return &processProbe{processOptions: *o}, nil
+	return &processProbe{processOptions: *o, hasForeignPIDs: showsForeignPIDs()}, nil
 }
 
 func (p *processProbe) Probe(ctx context.Context) checks.Result {
@@ -122,16 +124,27 @@ func (p *processProbe) look(ctx context.Context) checks.Result {
 }
 
 func (p *processProbe) runningResult() checks.Result {
-	return checks.Result{OK: true, Detail: fmt.Sprintf("%s runs, number of processes: %d", p.Name, len(p.pids)), PID: p.watched(p.pids[0])}
+	return p.passed(p.pids[0], fmt.Sprintf("%s runs, number of processes: %d", p.Name, len(p.pids)))
 }
 
-// watched returns the PID for the result, which has one only with watch_exit. By name, any of the processes will do,
+// passed returns a good result, which names the process if the check has watch_exit. By name, any of the processes will do,
 // because its exit only leads to another probe.
-func (p *processProbe) watched(pid string) int {
-	if number, err := strconv.Atoi(pid); err == nil && p.WatchExit {
-		return number
+func (p *processProbe) passed(pid, detail string) checks.Result {
+	res := checks.Result{OK: true, Detail: detail}
+	switch {
+	case !p.WatchExit:
+	case p.hasForeignPIDs:
+		res.Unwatched = procfs + " belongs to another PID namespace than rhid"
+	default:
+		res.PID, _ = strconv.Atoi(pid) // The callers have checked it.
 	}
-	return 0
+	return res
+}
+
+// showsForeignPIDs reports whether /proc is that of an outer PID namespace. Its PIDs then mean other processes to a system call.
+func showsForeignPIDs() bool {
+	self, err := os.Readlink(filepath.Join(procfs, "self"))
+	return err == nil && self != strconv.Itoa(os.Getpid())
 }
 
 func (p *processProbe) byFile() checks.Result {
@@ -152,7 +165,7 @@ func (p *processProbe) byFile() checks.Result {
 	case p.Name != "" && !p.named(pid):
 		return checks.Failf(checks.CauseAnswer, "process %s of %s is not %s", pid, p.PIDFile, p.Name).Result("")
 	}
-	return checks.Result{OK: true, Detail: fmt.Sprintf("process %s runs", pid), PID: p.watched(pid)}
+	return p.passed(pid, fmt.Sprintf("process %s runs", pid))
 }
 
 // named reports whether a process has the configured name. The kernel truncates comm, so a long name is

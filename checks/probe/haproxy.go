@@ -79,8 +79,7 @@ type haproxyReader struct {
 	backendID, frontendID string    // HAProxy's numeric IDs, set if the name would select another section
 	lastRead              time.Time // initially the reader's creation time
 
-	needsSocketOwner bool
-	socketOwner      int // the process that had opened the socket at the last command
+	worker haproxyWorker // the sender of the last answer at the socket
 }
 
 func (a *haproxyAccess) reader(t checks.Target) (*haproxyReader, error) {

@@ -1,52 +1,88 @@
 package probe
 
 import (
-	"context"
+	"errors"
+	"io"
 	"net"
 
 	"golang.org/x/sys/unix"
 
-	"rhid/checks/internal/procexit"
+	"rhid/checks"
 )
 
-// This file finds the process whose exit ends HAProxy, for watch_exit.
+// This file finds the process that serves HAProxy's clients, for watch_exit. That is the process which answers at the runtime
+// socket: the newest worker, or the daemon. A worker exits with its master, and a reload leads to the next one.
+//
+// The kernel names the sender of an answer, and translates its PID into rhid's PID namespace. The alternatives fail: SO_PEERCRED
+// names the process that has opened the socket, which from HAProxy 3.1 on is the first worker for ever, and the PID of
+// "show info" may be that of an unrelated process if either program is in a container.
 
-// haproxyPID is that process, and the process that had opened the runtime socket when it was looked up.
-type haproxyPID struct{ pid, socketOwner int }
-
-// watchedPID returns the process that has opened the runtime socket. In master-worker mode that is the master, which outlasts a
-// reload and exits when a worker crashes, or since HAProxy 3.1 the worker. A daemon's socket was opened by a parent that has
-// exited, so the daemon is asked for its PID instead. The result is 0 if HAProxy does not say.
-func (p *haproxyProbe) watchedPID(ctx context.Context) int {
-	if p.watched.pid != 0 && p.watched.socketOwner == p.socketOwner && !p.failing {
-		return p.watched.pid
-	}
-	process, err := p.readProcess(ctx)
-	if err != nil {
-		return p.watched.pid
-	}
-	p.watched = haproxyPID{pid: p.socketOwner, socketOwner: p.socketOwner}
-	if !procexit.Runs(p.socketOwner) {
-		p.watched.pid = int(process.pid) //nolint:gosec // It has at most 31 bits.
-	}
-	return p.watched.pid
+// haproxyWorker is the sender of an answer at the runtime socket. The zero value means that there was no answer yet.
+type haproxyWorker struct {
+	pid     int
+	unknown string // why the kernel has not given a PID
 }
 
-// socketOwnerOf returns the PID of the process that listens at the other end of a Unix socket, or 0.
-// The kernel translates it from a container's PID namespace.
-func socketOwnerOf(conn net.Conn) (pid int) {
+// nameWorker adds the process to watch to a result. Only a refusal shows that HAProxy is gone, and a timeout shows nothing.
+// An answer that breaks off may be that of an old worker, which exits after a reload.
+func (p *haproxyProbe) nameWorker(res *checks.Result) {
+	if res.Cause != checks.CauseRefused && res.Cause != checks.CauseTimeout {
+		res.PID = p.worker.pid
+		res.Unwatched = p.worker.unknown
+	}
+}
+
+// senderConn records the sender of the first bytes that it reads.
+type senderConn struct {
+	*net.UnixConn
+	sender  *haproxyWorker
+	hasRead bool
+}
+
+// recordSender must be called before the peer writes. If the kernel refuses, the answer comes without a sender.
+func recordSender(conn net.Conn, sender *haproxyWorker) net.Conn {
 	unixConn, isUnix := conn.(*net.UnixConn)
 	if !isUnix {
-		return 0
+		return conn
 	}
-	raw, err := unixConn.SyscallConn()
+	if raw, err := unixConn.SyscallConn(); err == nil {
+		_ = raw.Control(func(fd uintptr) {
+			_ = unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_PASSCRED, 1) //nolint:gosec // A descriptor fits an int.
+		})
+	}
+	return &senderConn{UnixConn: unixConn, sender: sender}
+}
+
+func (c *senderConn) Read(b []byte) (int, error) {
+	if c.hasRead {
+		return c.UnixConn.Read(b)
+	}
+	control := make([]byte, unix.CmsgSpace(unix.SizeofUcred))
+	n, controlLength, _, _, err := c.ReadMsgUnix(b, control)
+	if errors.Is(err, io.EOF) { // Readers compare with io.EOF itself, which ReadMsgUnix wraps.
+		return 0, io.EOF
+	}
 	if err != nil {
-		return 0
+		return 0, err
 	}
-	_ = raw.Control(func(fd uintptr) { // After an error, pid stays 0.
-		if owner, err := unix.GetsockoptUcred(int(fd), unix.SOL_SOCKET, unix.SO_PEERCRED); err == nil { //nolint:gosec // A descriptor fits.
-			pid = int(owner.Pid)
-		}
-	})
-	return pid
+	c.hasRead = true
+	*c.sender = parseSender(control[:controlLength])
+	return n, nil
+}
+
+func parseSender(control []byte) haproxyWorker {
+	const unnamed = "the kernel does not say which process answers at HAProxy's socket"
+	messages, err := unix.ParseSocketControlMessage(control)
+	if err != nil || len(messages) == 0 {
+		return haproxyWorker{unknown: unnamed}
+	}
+	sender, err := unix.ParseUnixCredentials(&messages[0])
+	switch {
+	case err != nil:
+		return haproxyWorker{unknown: unnamed}
+	case sender.Pid == 0:
+		return haproxyWorker{unknown: "HAProxy runs outside rhid's PID namespace"}
+	default:
+		return haproxyWorker{pid: int(sender.Pid)}
+	}
 }

@@ -39,7 +39,6 @@ type haproxyProcess struct {
 
 	files       uint64 // the limit of open files
 	filesNeeded uint64 // what HAProxy needs at its global maxconn
-	pid         uint64 // in HAProxy's own PID namespace
 }
 
 func readHAProxyProcess(in io.Reader) (haproxyProcess, error) {
@@ -50,7 +49,7 @@ func readHAProxyProcess(in io.Reader) (haproxyProcess, error) {
 		"SessRate": &p.sessionRate.used, "SessRateLimit": &p.sessionRate.limit,
 		"CurrSslConns": &p.tlsConnections.used, "MaxSslConns": &p.tlsConnections.limit,
 		"SslRate": &p.tlsRate.used, "SslRateLimit": &p.tlsRate.limit,
-		"Ulimit-n": &p.files, "Maxsock": &p.filesNeeded, "Pid": &p.pid,
+		"Ulimit-n": &p.files, "Maxsock": &p.filesNeeded,
 	}
 	lines := bufio.NewScanner(in)
 	for lines.Scan() {

@@ -100,7 +100,6 @@ type haproxyProbe struct {
 	past    []haproxyReading // the oldest first
 	failing bool             // the last probe failed
 	queue   haproxyQueue
-	watched haproxyPID
 }
 
 type haproxyReading struct {
@@ -134,13 +133,15 @@ func (o *haproxyOptions) newProbe(t checks.Target) (*haproxyProbe, error) {
 	case o.Server == "":
 		r.frontend = o.Backend
 	}
-	r.needsSocketOwner = o.WatchExit
 	return &haproxyProbe{haproxyReader: r, haproxyOptions: o}, nil
 }
 
 func (p *haproxyProbe) Probe(ctx context.Context) checks.Result {
 	res := p.evaluate(ctx)
 	p.failing = !res.OK
+	if p.WatchExit {
+		p.nameWorker(&res)
+	}
 	return res
 }
 
@@ -152,11 +153,7 @@ func (p *haproxyProbe) evaluate(ctx context.Context) checks.Result {
 	if f != nil {
 		return p.excuseWithoutFiles(f)
 	}
-	res := p.judge(ctx, b, row)
-	if p.WatchExit {
-		res.PID = p.watchedPID(ctx)
-	}
-	return res
+	return p.judge(ctx, b, row)
 }
 
 // judge compares HAProxy's statistics with the check's limits.

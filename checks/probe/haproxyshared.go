@@ -34,6 +34,7 @@ type haproxySnapshot struct {
 	expires time.Time
 	header  []byte
 	lines   map[string][]byte // by proxy name
+	worker  haproxyWorker
 }
 
 // haproxySource is what the checks of one socket or page have in common.
@@ -57,7 +58,7 @@ var sharedHAProxyStats = haproxyCache{sources: map[string]*haproxySource{}}
 
 // snapshot returns recent statistics that are newer than after, if sharing is worthwhile.
 // No caller waits for another's fetch. fetch returns nil when it fails.
-func (c *haproxyCache) snapshot(key string, after time.Time, fetch func() []byte) (haproxySnapshot, bool) {
+func (c *haproxyCache) snapshot(key string, after time.Time, fetch func() ([]byte, haproxyWorker)) (haproxySnapshot, bool) {
 	now := time.Now()
 	c.mu.Lock()
 	source := c.countProbe(key, now)
@@ -69,8 +70,9 @@ func (c *haproxyCache) snapshot(key string, after time.Time, fetch func() []byte
 	}
 	c.mu.Unlock()
 	if due {
-		if stats := fetch(); stats != nil {
+		if stats, worker := fetch(); stats != nil {
 			snapshot = newHAProxySnapshot(stats, now)
+			snapshot.worker = worker
 			snapshot.expires = now.Add(min(max(haproxyRestFactor*time.Since(now), haproxyMinSnapshotAge), haproxyMaxSnapshotAge))
 			c.mu.Lock()
 			source.snapshot = snapshot
@@ -120,7 +122,10 @@ func newHAProxySnapshot(stats []byte, at time.Time) haproxySnapshot {
 // which then also yields the message for any failure. A check never sees a reading twice, or a reading that is
 // older than its last.
 func (r *haproxyReader) readShared(ctx context.Context) *haproxyBackend {
-	snapshot, ok := sharedHAProxyStats.snapshot(r.sourceKey(), r.lastRead, func() []byte { return r.fetchAll(ctx) })
+	snapshot, ok := sharedHAProxyStats.snapshot(r.sourceKey(), r.lastRead, func() ([]byte, haproxyWorker) {
+		stats := r.fetchAll(ctx)
+		return stats, r.worker
+	})
 	if !ok {
 		return nil
 	}
@@ -132,6 +137,7 @@ func (r *haproxyReader) readShared(ctx context.Context) *haproxyBackend {
 	if err != nil || !b.exists() || r.lacksFrontend(b) {
 		return nil
 	}
+	r.worker = snapshot.worker
 	return b
 }
 

@@ -32,7 +32,10 @@ func TestHAProxySharedReadings(t *testing.T) {
 				fetches = 0
 				shared = 0
 				for i := range tt.rate {
-					if _, ok := cache.snapshot("socket", lastRead[i%tt.checks], func() []byte { fetches++; return tt.stats }); ok {
+					if _, ok := cache.snapshot("socket", lastRead[i%tt.checks], func() ([]byte, haproxyWorker) {
+						fetches++
+						return tt.stats, haproxyWorker{}
+					}); ok {
 						shared++
 					}
 					lastRead[i%tt.checks] = time.Now()
@@ -56,10 +59,10 @@ func TestSlowHAProxyIsReadLessOften(t *testing.T) {
 			cache := haproxyCache{sources: map[string]*haproxySource{}}
 			var fetchedAt []time.Time
 			for len(fetchedAt) < 2 {
-				cache.snapshot("socket", time.Time{}, func() []byte {
+				cache.snapshot("socket", time.Time{}, func() ([]byte, haproxyWorker) {
 					fetchedAt = append(fetchedAt, time.Now())
 					<-time.After(tt.reading)
-					return []byte(haproxyText)
+					return []byte(haproxyText), haproxyWorker{}
 				})
 				<-time.After(time.Millisecond)
 			}

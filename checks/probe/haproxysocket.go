@@ -91,10 +91,7 @@ func (r *haproxyReader) askSocket(ctx context.Context, command string) *session 
 		conn, err = d.DialContext(ctx, "unix", r.Socket)
 	}
 	if err == nil {
-		if r.needsSocketOwner {
-			r.socketOwner = socketOwnerOf(conn)
-		}
-		s := r.http.begin(ctx, conn)
+		s := r.http.begin(ctx, recordSender(conn, &r.worker))
 		s.send([]byte(command + "\n"))
 		return s
 	}

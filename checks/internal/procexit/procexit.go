@@ -34,19 +34,13 @@ func Watch(pid int, exited func()) (stop func(), err error) {
 	return stop, nil
 }
 
-// Runs reports whether a process can be watched.
-func Runs(pid int) bool {
-	file, err := open(pid)
-	return err == nil && file.Close() == nil
-}
-
 func open(pid int) (*os.File, error) {
 	fd, err := unix.PidfdOpen(pid, 0)
 	if errors.Is(err, unix.ESRCH) {
 		return nil, ErrExited
 	}
 	if err != nil {
-		return nil, fmt.Errorf("watching process %d: %w", pid, err)
+		return nil, fmt.Errorf("the system call pidfd_open, which needs Linux 5.3, has failed: %w", err)
 	}
 	if hasExited(fd) {
 		err = ErrExited

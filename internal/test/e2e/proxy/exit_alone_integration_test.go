@@ -4,6 +4,7 @@ package proxy
 
 import (
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -30,6 +31,7 @@ func TestProxyExitsUnderSystemd(t *testing.T) {
 	p.start()
 	p.lb1.Run("rhid failback --wait 1m")
 
+	t.Log(p.lb1.Run("haproxy -v | head -1"))
 	p.reloadProxyBesideTerminals()
 	p.restartAllProxies()
 	for _, command := range []string{
@@ -38,14 +40,30 @@ func TestProxyExitsUnderSystemd(t *testing.T) {
 		"systemctl kill --signal KILL --kill-whom main haproxy",
 		"pkill -SEGV --newest --exact haproxy",
 	} {
-		servers, outage := p.watchClient(func() { p.lb1.Run(command) })
+		servers, outage := p.watchClient(func() {
+			p.reloadProxy(3)
+			p.lb1.Run(command)
+		})
 		t.Logf("%s: clients have waited for %s", command, outage)
 		if !slices.Equal(servers, []string{"lb-1", "lb-2"}) || outage > exitWait {
 			t.Errorf("%s: served by %v after %s, want one move within %s", command, servers, outage, exitWait)
 		}
 		p.lb1.Run("systemctl start haproxy")
-		p.lb1.Until("a healthy service", func() bool { return len(p.lb1.Status().Alarms) == 0 })
-		p.lb1.Run("rhid failback --wait 1m")
+		p.failBack()
+	}
+}
+
+// reloadProxy waits after each reload until the old worker, which has no terminals, has exited.
+func (p *pair) reloadProxy(times int) {
+	p.t.Helper()
+	const workers = "pgrep --parent $(cat /run/haproxy.pid)"
+	for range times {
+		old := strings.Fields(p.lb1.Run(workers))
+		p.lb1.Run("systemctl reload haproxy")
+		p.lb1.Until("a new worker", func() bool {
+			now := strings.Fields(p.lb1.Run(workers))
+			return len(now) == 1 && !slices.Contains(old, now[0])
+		})
 	}
 }
 
@@ -98,7 +116,7 @@ func (p *pair) watchClient(event func()) (servers []string, outage time.Duration
 	client := p.client.Probe(service, 10*time.Millisecond)
 	p.WaitFor("a first connection", patience, func() bool { return len(client.Attempts()) > 0 })
 	event()
-	for began := time.Now(); time.Since(began) < afterEvent; time.Sleep(afterEvent / 10) {
+	for began := time.Now(); time.Since(began) < afterEvent; time.Sleep(afterEvent / 50) {
 		for _, alarm := range p.lb2.Status().Alarms {
 			if alarm.Severity == control.Critical {
 				p.t.Errorf("somebody would be paged: %+v", alarm)

@@ -51,11 +51,24 @@ func (p *pair) start() {
 		testfile.Write(p.t, h.File("/etc/haproxy/haproxy.cfg"), operatorFile("haproxy.cfg"), 0o644)
 		h.Run("systemctl reload haproxy")
 	}
-	p.Node("router").WriteFile("/root/rhid.conf", operatorFile("router-10.1.0.1.conf"))
+	p.rollOut()
+}
+
+// rollOut configures the router and the nodes.
+func (p *pair) rollOut() {
+	p.t.Helper()
+	p.Node("router").WriteFile("/root/rhid.conf", testfile.Read(p.t, p.lb1.File("/root"), "router-10.1.0.1.conf"))
 	r := &hostlab.Reader{T: p.t, Lab: p.Lab}
 	r.Must("router", "vtysh -f rhid.conf")
 	r.Must("router", "sysctl -w net.ipv4.conf.all.send_redirects=0 net.ipv4.conf.lan.send_redirects=0")
 	p.lb1.Run("cd /root; rhid rollout rhid.yaml")
+}
+
+// failBack returns the service to lb1, once that is healthy.
+func (p *pair) failBack() {
+	p.t.Helper()
+	p.lb1.Until("a healthy service", func() bool { return len(p.lb1.Status().Alarms) == 0 })
+	p.lb1.Run("rhid failback --wait 1m")
 }
 
 func (p *pair) wantNoWarningOfDoctor() {
