@@ -10,6 +10,7 @@ import (
 
 	"rhid/internal/config"
 	"rhid/internal/dns/steering"
+	"rhid/internal/doctor"
 	"rhid/internal/sys/prose"
 	"rhid/services"
 )
@@ -96,6 +97,7 @@ func foreseeIn(cfg *config.Config, in services.Inputs, names []string) (services
 	after := services.Simulate(in, failures...)
 	outlook := services.Compare(names, before, after)
 	cfg.AddOutageEstimates(&outlook, nil)
+	doctor.Unwatched{}.CorrectEstimates(&outlook) // No node has been asked.
 	for _, effect := range outlook.Services {
 		if effect.Recovery != nil && effect.Recovery.SilentHost.ByProbes {
 			effect.Recovery.SilentHost.DetectedBy += ", if the routers forward them"

@@ -62,7 +62,7 @@ func (c *Config) CanDisplace(s *Service, from, to string) bool {
 // EstimateOutages estimates how long clients wait when a service moves from one node to another.
 func (c *Config) EstimateOutages(s *Service, from, to string) services.Recovery {
 	r := services.Recovery{FailedCheck: c.failedCheckOutage(s), SilentHost: c.silentHostOutage(s, from, to)}
-	if slices.ContainsFunc(c.Leaves(s), watchesExit) {
+	if slices.ContainsFunc(c.Leaves(s), Leaf.WatchesExit) {
 		r.ProxyExit = newOutage(0, "watch_exit", "")
 	}
 	r.RefusingServers, r.SilentServers = c.failedServersOutages(s)
@@ -72,8 +72,9 @@ func (c *Config) EstimateOutages(s *Service, from, to string) services.Recovery 
 	return r
 }
 
-func watchesExit(leaf Leaf) bool {
-	options, canWatch := leaf.Check.Options.(interface{ WatchesExit() bool })
+// WatchesExit reports whether the check has watch_exit.
+func (l Leaf) WatchesExit() bool {
+	options, canWatch := l.Check.Options.(interface{ WatchesExit() bool })
 	return canWatch && options.WatchesExit()
 }
 

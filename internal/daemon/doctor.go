@@ -85,7 +85,8 @@ func (q *queries) Diagnose(ctx context.Context) (control.Diagnosis, error) {
 	if err != nil {
 		return control.Diagnosis{}, err
 	}
-	found := slices.Concat(q.system.examine(s.Model), result.Findings, shortages, doctor.Configuration(cfg, self, q.file))
+	unwatched := q.gatherUnwatched(ctx, cfg).Findings()
+	found := slices.Concat(q.system.examine(s.Model), result.Findings, shortages, unwatched, doctor.Configuration(cfg, self, q.file))
 	result.Findings = doctor.Cluster(&status, cfg, found)
 	if s.Shadow != nil {
 		result.Findings = append(result.Findings, shadowFinding(self))
