@@ -937,8 +937,9 @@ checks:
     # At least this many servers must be up, not counting backups. By default HAProxy's own verdict decides, which
     # is "up" even for a backend without servers.
     min_servers: 1
-    # The servers that are up must have at least this percentage of the weight, not counting backups. By default
-    # weights do not matter.
+    # The servers that are up must have at least this percentage of the weight. Backups do not count, nor do the
+    # spare slots of a `server-template`, which have no address from DNS, or have `check` and are `disabled` in
+    # HAProxy's file. By default weights do not matter.
     min_weight: 50
     # The check fails with more concurrent sessions than this. By default there is no limit. Take care, because the
     # load follows a service that moves.

@@ -34,7 +34,8 @@ type haproxyOptions struct {
 	// a backend without servers.
 	MinServers int `yaml:"min_servers" min:"0" max:"4096"`
 
-	// The servers that are up must have at least this percentage of the weight, not counting backups. By default weights do not
+	// The servers that are up must have at least this percentage of the weight. Backups do not count, nor do the spare slots of a
+	// `server-template`, which have no address from DNS, or have `check` and are `disabled` in HAProxy's file. By default weights do not
 	// matter.
 	MinWeight int `yaml:"min_weight" min:"0" max:"100"`
 
@@ -177,7 +178,7 @@ func (p *haproxyProbe) judge(ctx context.Context, b *haproxyBackend, row *haprox
 	}
 	if res.OnBackups {
 		res.Degraded = true
-		res.Detail = "only backup servers are up"
+		res.Detail = describeBackups(b)
 	}
 	if p.WatchServers && b.assumeDown(func(s *haproxyRow) bool { return s.failing }) > 0 {
 		res.ServersFailing = len(p.missingServers(b, row)) > 0
@@ -206,8 +207,14 @@ func (p *haproxyProbe) inconclusive(unchecked, all int) checks.Result {
 
 // isOnBackups reports whether watch_servers finds that the backend, which is up, can use none of its active servers.
 func (p *haproxyProbe) isOnBackups(b *haproxyBackend) bool {
-	up, all, weight := b.active()
-	return p.WatchServers && p.haproxyOptions.Server == "" && all > 0 && (up == 0 || weight == 0)
+	return p.WatchServers && p.haproxyOptions.Server == "" && b.lostActiveServers()
+}
+
+func describeBackups(b *haproxyBackend) string {
+	if idle := b.describeIdle(); idle != "" {
+		return "only backup servers take clients" + idle
+	}
+	return "only backup servers are up"
 }
 
 func describeRow(b *haproxyBackend, row *haproxyRow) string {
@@ -230,11 +237,13 @@ func (p *haproxyProbe) closedFrontend(b *haproxyBackend) []string {
 func (p *haproxyProbe) missingServers(b *haproxyBackend, row *haproxyRow) (wrong []string) {
 	up, all, weight := b.active()
 	what := "server " + row.name
+	idle := ""
 	if row == &b.sum {
 		what = "backend"
+		idle = b.describeIdle()
 	}
 	if !row.up() {
-		wrong = append(wrong, fmt.Sprintf("HAProxy says that the %s is %s", what, cmp.Or(row.status, "without a status")))
+		wrong = append(wrong, fmt.Sprintf("HAProxy says that the %s is %s%s", what, cmp.Or(row.status, "without a status"), idle))
 	}
 	if p.WatchServers && len(b.servers) == 0 {
 		wrong = append(wrong, "the backend has no servers")

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -32,6 +33,7 @@ type haproxyRow struct {
 
 	unchecked bool // up only because HAProxy assumes so until its first health check
 	failing   bool // still up, although its latest health check has failed
+	spare     bool // a slot that holds no server, as of a server-template
 }
 
 // haproxyCounters count since the start of HAProxy.
@@ -199,6 +201,9 @@ func newHAProxyRow(rec []string, columns []string) (row haproxyRow, err error) {
 	tracksUnchecked := get("tracked") != "" && strings.HasPrefix(row.status, "UP 1/")
 	row.unchecked = (strings.HasPrefix(row.status, "UP") && strings.HasSuffix(get("check_status"), "INI")) || tracksUnchecked
 	row.failing = strings.HasPrefix(row.status, "UP ") && strings.Contains(row.status, "/") && !row.unchecked
+	// A slot waits for an address from DNS, or has been disabled from the start, so that it has never gone down.
+	// The address itself is not shown at the level "user".
+	row.spare = row.status == "MAINT (resolution)" || (row.status == "MAINT" && get("chkdown") == "0")
 	// An empty field is 0: HAProxy omits values that do not apply to a row.
 	number := func(col string) uint64 {
 		text := get(col)
@@ -290,13 +295,13 @@ func (r *haproxyRow) up() bool {
 }
 
 // active returns the number of active servers that are up, their total number, and the percentage of their
-// weight that is up. Backup servers do not count. HAProxy before 2.4 has no uweight column, so the
+// weight that is up. Backup servers and spare slots do not count. HAProxy before 2.4 has no uweight column, so the
 // effective weight is used instead.
 func (b *haproxyBackend) active() (up, all, percent int) {
 	var weightUp, weight float64
 	for i := range b.servers {
 		s := &b.servers[i]
-		if s.active == 0 {
+		if s.active == 0 || s.spare {
 			continue
 		}
 		all++
@@ -312,6 +317,43 @@ func (b *haproxyBackend) active() (up, all, percent int) {
 	return up, all, percent
 }
 
+// takesClients reports whether HAProxy may send a new client to the server.
+func (r *haproxyRow) takesClients() bool { return r.up() && r.weight > 0 }
+
+// lostActiveServers reports whether the backend has active servers or slots for them, and none takes clients.
+func (b *haproxyBackend) lostActiveServers() bool {
+	isActive := func(s haproxyRow) bool { return s.active > 0 }
+	serves := func(s haproxyRow) bool { return isActive(s) && s.takesClients() }
+	return slices.ContainsFunc(b.servers, isActive) && !slices.ContainsFunc(b.servers, serves)
+}
+
+// describeIdle names the active servers that take no clients although they have not failed, as in
+// " (active servers: 2 in maintenance)". It returns "" if there are none.
+func (b *haproxyBackend) describeIdle() string {
+	counts := map[string]int{}
+	for i := range b.servers {
+		switch s := &b.servers[i]; {
+		case s.active == 0:
+		case s.spare:
+			counts["disabled or without an address"]++
+		case strings.HasPrefix(s.status, "MAINT"):
+			counts["in maintenance"]++
+		case strings.HasPrefix(s.status, "DRAIN"), strings.HasPrefix(s.status, "NOLB"):
+			counts["draining"]++
+		case s.up() && s.weight == 0:
+			counts["with weight 0"]++
+		}
+	}
+	var parts []string
+	for _, state := range slices.Sorted(maps.Keys(counts)) {
+		parts = append(parts, fmt.Sprint(counts[state], " ", state))
+	}
+	if parts == nil {
+		return ""
+	}
+	return " (active servers: " + strings.Join(parts, ", ") + ")"
+}
+
 // assumeDown marks the servers that pass a test as down, and returns their number.
 func (b *haproxyBackend) assumeDown(passes func(*haproxyRow) bool) (marked int) {
 	usable := false
@@ -321,7 +363,7 @@ func (b *haproxyBackend) assumeDown(passes func(*haproxyRow) bool) (marked int) 
 			s.status = "DOWN"
 			marked++
 		}
-		usable = usable || (s.up() && s.weight > 0)
+		usable = usable || s.takesClients()
 	}
 	if marked > 0 && !usable {
 		b.sum.status = "DOWN"
