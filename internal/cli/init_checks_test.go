@@ -108,6 +108,26 @@ func TestInitWritesHAProxyForEachSite(t *testing.T) {
 	}
 }
 
+// A name such as dc1 is also the first group of an IPv6 address.
+func TestInitDoesNotTakeASiteForAPartOfAnAddress(t *testing.T) {
+	const (
+		nodes  = "--node dc1:a=fd00:1::11 --node dc2:b=fd00:2::11 --router-asn 65000 --asn 65010 --port 80 "
+		others = "--router dc1=fd00:1::1,dc2=fd00:2::1 --vip fd00:255::10 "
+	)
+	for flags, want := range map[string]string{
+		others + "--haproxy DC1:fd00:9::1":                       "is in no known site; --node names dc1, dc2",
+		others + "--haproxy dc3:fd00:9::1":                       "is in no known site",
+		others + "--haproxy dc1:fd00:9::1,DC2:2001:db8::1":       "is in no known site",
+		others + "--node c=dc2:fd00:2::12":                       "the name dc2 before the address fd00:2::12",
+		"--router dc1:fd00:1::1 --vip fd00:255::10":              "as in dc1=fd00:1::1",
+		"--router dc1=fd00:1::1,dc2=fd00:2::1 --vip db:fd00::10": "as in db=fd00::10",
+	} {
+		if status, out := runInit(t.TempDir(), nodes+flags); status != exitUsage || !strings.Contains(strings.Join(strings.Fields(out), " "), want) {
+			t.Errorf("%s: exit status %d, and no %q in\n%s", flags, status, want, out)
+		}
+	}
+}
+
 func TestInitRefusesWrongPortsAndServers(t *testing.T) {
 	for flags, want := range map[string]string{
 		"--port 80/sctp":                                 "write /tcp or /udp",

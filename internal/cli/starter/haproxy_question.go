@@ -103,15 +103,30 @@ func (s *Setup) spellOutSites(words []string) (spelled []string) {
 }
 
 // cutSite splits a site's name off a server. A name such as dc1 could also begin an IPv6 address, so it counts as a site if
-// the cluster has that site and an address follows, or if the text is no address as a whole.
+// an address follows, unless the whole text is the likelier address. A site that is misspelled is then refused.
 func (s *Setup) cutSite(text string) (site, address string) {
 	site, address, found := strings.Cut(text, ":")
 	_, hasAddress := parseServerAddress(address)
 	_, isAddress := parseServerAddress(text)
-	if found && hasAddress && (!isAddress || slices.Contains(s.siteOwners().names, site)) {
+	if found && hasAddress && (!isAddress || s.beginsWithName(text)) {
 		return site, address
 	}
 	return "", text
+}
+
+// beginsWithName reports whether an IPv6 address is probably a name, a colon and another address, as dc1:fd00:9::1 is.
+// The rest must be an address of an assigned range. The name must be a site's, or else put the whole outside those ranges.
+func (s *Setup) beginsWithName(text string) bool {
+	name, rest, _ := strings.Cut(text, ":")
+	isSite := slices.ContainsFunc(s.siteOwners().names, func(site string) bool { return strings.EqualFold(site, name) })
+	return isAssignedIPv6(rest) && (isSite || !isAssignedIPv6(text))
+}
+
+// isAssignedIPv6 reports whether text is a global or unique local address (RFC 3587, RFC 4193), or one of NAT64 (RFC 6052).
+func isAssignedIPv6(text string) bool {
+	address, err := netip.ParseAddr(text)
+	contains := func(block string) bool { return netip.MustParsePrefix(block).Contains(address) }
+	return err == nil && slices.ContainsFunc([]string{"2000::/3", "fc00::/7", "64:ff9b::/32", "::1/128"}, contains)
 }
 
 // mixesPorts reports whether the servers' ports are meant for different ports of the clients. HAProxy would balance each

@@ -212,6 +212,9 @@ func (s *Setup) parseAddress(text string) (netip.Addr, error) {
 	if err != nil || (!s.AnyAddress && (address.Zone() != "" || !address.IsGlobalUnicast())) {
 		return address, errors.New("has no unicast IP address; give one without a prefix length, as in 10.1.0.11")
 	}
+	if name, rest, _ := strings.Cut(text, ":"); s.beginsWithName(text) {
+		return address, fmt.Errorf("seems to be the name %s before the address %s; write a name as the flag's help shows, as in %[1]s=%[2]s", name, rest)
+	}
 	return address.Unmap(), nil
 }
 
