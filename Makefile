@@ -135,7 +135,7 @@ compat: build check-root ## the fixtures of every release; rolling upgrade from 
 	@scripts/run-unit.sh fixtures -timeout $(UNIT_TIMEOUT)
 	@$(TIER) compat -v -timeout $(UNIT_TIMEOUT)
 
-interop: build check-root ## FRR and BIRD of Debian 11, 12 and 13, as a table; INTEROP_RUN=regexp (needs root)
+interop: build check-root ## FRR and BIRD of Debian 11, 12 and 13, as a table, and newer HAProxy; INTEROP_RUN=regexp (needs root)
 	@scripts/install-test-deps.sh
 	@RHID_BIN='$(abspath $(BIN))/rhid' scripts/interop.sh '$(INTEROP_CACHE)' -run 'TestInterop/($(INTEROP_RUN))' -timeout $(INTEGRATION_TIMEOUT)
 
