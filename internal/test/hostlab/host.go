@@ -119,6 +119,9 @@ func (h *Host) Boot(dir, deb string) {
 		comm, err := os.ReadFile(fmt.Sprintf("/proc/%d/comm", h.Pid))
 		return err == nil && string(comm) == "systemd\n" && strings.Contains(h.Ask("systemctl is-system-running"), "running")
 	})
+	if err := lab.ReplaceHAProxy(h.File("/")); err != nil {
+		h.T.Fatal(err)
+	}
 }
 
 // cgroups is where this machine has its unified control groups.

@@ -21,7 +21,7 @@ func HAProxy(tb testing.TB) string {
 	}
 	dir := tb.TempDir()
 	program := filepath.Join(dir, "haproxy")
-	if err := writeHAProxyLauncher(program, filepath.Join(dir, "loader"), root); err != nil {
+	if err := writeHAProxyLauncher("/", program, filepath.Join(dir, "loader"), root); err != nil {
 		tb.Fatal(err)
 	}
 	return program
@@ -35,18 +35,19 @@ func haproxyBinds() []bind {
 	return nil
 }
 
-// replaceHAProxy must run in the node's overlay, so that the host keeps its program.
-func replaceHAProxy() error {
+// ReplaceHAProxy installs the HAProxy of RHID_HAPROXY_ROOT, if that is set, in the file system whose root is at top.
+// That must be an overlay, so that this machine keeps its program.
+func ReplaceHAProxy(top string) error {
 	if root := os.Getenv(haproxyRootVariable); root != "" {
-		return writeHAProxyLauncher("/usr/sbin/haproxy", "/usr/libexec/lab-loader", root)
+		return writeHAProxyLauncher(top, "/usr/sbin/haproxy", "/usr/libexec/lab-loader", root)
 	}
 	return nil
 }
 
 // writeHAProxyLauncher writes a script that runs a root's HAProxy with that root's dynamic loader and libraries.
 // HAProxy gets the script as its argv[0], because the master executes that again at a reload. The loader is run through
-// a link in linkDir, because the kernel names the process after the file that was executed.
-func writeHAProxyLauncher(script, linkDir, root string) error {
+// a link in linkDir, because the kernel names the process after the file that was executed. Both paths are below top.
+func writeHAProxyLauncher(top, script, linkDir, root string) error {
 	loaders, err := filepath.Glob(filepath.Join(root, "usr/lib/*-linux-gnu/ld-linux-*.so.*"))
 	if err != nil || len(loaders) == 0 || !filepath.IsAbs(root) {
 		return fmt.Errorf("%s=%s is not the absolute path of a directory of scripts/fetch-routers.sh", haproxyRootVariable, root)
@@ -54,5 +55,8 @@ func writeHAProxyLauncher(script, linkDir, root string) error {
 	link := filepath.Join(linkDir, "haproxy")
 	text := fmt.Sprintf("#!/bin/bash\nexec %q --argv0 %q --library-path %q %q \"$@\"\n",
 		link, script, filepath.Dir(loaders[0]), filepath.Join(root, "usr/sbin/haproxy"))
-	return errors.Join(os.MkdirAll(linkDir, 0o755), os.Symlink(loaders[0], link), os.WriteFile(script, []byte(text), 0o755))
+	return errors.Join(
+		os.MkdirAll(filepath.Join(top, linkDir), 0o755),
+		os.Symlink(loaders[0], filepath.Join(top, link)),
+		os.WriteFile(filepath.Join(top, script), []byte(text), 0o755))
 }

@@ -103,7 +103,7 @@ func buildRoot(hostname string, binds []bind) error {
 	if err := mountProc(); err != nil {
 		return err
 	}
-	return errors.Join(makeRunDirs(), nameNode(hostname), extendFRRStartTimeout(), replaceHAProxy())
+	return errors.Join(makeRunDirs(), nameNode(hostname), extendFRRStartTimeout(), ReplaceHAProxy("/"))
 }
 
 // pivotToOverlay switches the root to an overlay of the host's root file system, with writes kept in memory.
