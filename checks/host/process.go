@@ -144,7 +144,7 @@ func (p *processProbe) passed(pid, detail string) checks.Result {
 // showsForeignPIDs reports whether /proc is that of an outer PID namespace. Its PIDs then mean other processes to a system call.
 func showsForeignPIDs() bool {
 	self, err := os.Readlink(filepath.Join(procfs, "self"))
-	return err == nil && self != strconv.Itoa(os.Getpid())
+	return err == nil && self != strconv.Itoa(os.Getpid()) //nolint:forbidigo // It is only compared with its own name in /proc.
 }
 
 func (p *processProbe) byFile() checks.Result {

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -34,8 +35,7 @@ func startWatchedHAProxy(t *testing.T, mode string, wrapper ...string) *watchedH
 	h := &watchedHAProxy{t: t, dir: newReloadableHAProxy(t).dir}
 	file := filepath.Join(h.dir, "haproxy.cfg")
 	testfile.Write(t, file, fmt.Sprintf(haproxyPreamble, h.dir)+"backend atm\n  server a 127.0.0.1:9001\n", 0o600)
-	h.command = append(wrapper, lab.HAProxy(t), "-f", file, "-p", filepath.Join(h.dir, "pid"))
-	h.command = append(h.command, strings.Fields(mode)...)
+	h.command = slices.Concat(wrapper, []string{lab.HAProxy(t), "-f", file}, strings.Fields(mode))
 	startServer(t, "tcp 8404", h.command[0], h.command[1:]...)
 	h.options = watchingOptions(filepath.Join(h.dir, "user.sock"))
 	return h
@@ -93,7 +93,11 @@ func (h *watchedHAProxy) run() *checks.Runner {
 	update()
 	done := make(chan error)
 	go func() { done <- r.Run(h.t.Context()) }()
-	h.t.Cleanup(func() { <-done })
+	h.t.Cleanup(func() {
+		if err := <-done; err != nil {
+			h.t.Error(err)
+		}
+	})
 	if e := <-r.Events(); e.State != checks.Up {
 		h.t.Fatalf("got %+v, want up", e)
 	}

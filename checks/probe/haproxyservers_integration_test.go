@@ -53,7 +53,8 @@ func TestHAProxyServersThatTakeNoClients(t *testing.T) {
 				h.setState(t, backend+"/m", tt.state)
 			}
 			access := haproxyAccess{Socket: filepath.Join(h.dir, "user.sock"), Backend: backend}
-			p, err := newProber(&haproxyOptions{haproxyAccess: access, WatchServers: true, MinWeight: tt.minWeight}, checks.Target{Limit: probeLimit})
+			options := haproxyOptions{haproxyAccess: access, WatchServers: true, MinWeight: tt.minWeight}
+			p, err := newProber(&options, checks.Target{Limit: probeLimit})
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -122,7 +122,8 @@ func TestInitDoesNotTakeASiteForAPartOfAnAddress(t *testing.T) {
 		"--router dc1:fd00:1::1 --vip fd00:255::10":              "as in dc1=fd00:1::1",
 		"--router dc1=fd00:1::1,dc2=fd00:2::1 --vip db:fd00::10": "as in db=fd00::10",
 	} {
-		if status, out := runInit(t.TempDir(), nodes+flags); status != exitUsage || !strings.Contains(strings.Join(strings.Fields(out), " "), want) {
+		status, out := runInit(t.TempDir(), nodes+flags)
+		if status != exitUsage || !strings.Contains(strings.Join(strings.Fields(out), " "), want) {
 			t.Errorf("%s: exit status %d, and no %q in\n%s", flags, status, want, out)
 		}
 	}

@@ -23,7 +23,8 @@ type Unwatched map[string]map[string]string
 
 // UsesWatchExit reports whether any service has a health check with watch_exit.
 func UsesWatchExit(cfg *config.Config) bool {
-	return slices.ContainsFunc(cfg.Services, func(s config.Service) bool { return slices.ContainsFunc(cfg.Leaves(&s), config.Leaf.WatchesExit) })
+	watches := func(s config.Service) bool { return slices.ContainsFunc(cfg.Leaves(&s), config.Leaf.WatchesExit) }
+	return slices.ContainsFunc(cfg.Services, watches)
 }
 
 // ReadUnwatched returns this node's entry of Unwatched.

@@ -213,7 +213,8 @@ func (s *Setup) parseAddress(text string) (netip.Addr, error) {
 		return address, errors.New("has no unicast IP address; give one without a prefix length, as in 10.1.0.11")
 	}
 	if name, rest, _ := strings.Cut(text, ":"); s.beginsWithName(text) {
-		return address, fmt.Errorf("seems to be the name %s before the address %s; write a name as the flag's help shows, as in %[1]s=%[2]s", name, rest)
+		const format = "seems to be the name %s before the address %s; write a name as the flag's help shows, as in %[1]s=%[2]s"
+		return address, fmt.Errorf(format, name, rest)
 	}
 	return address.Unmap(), nil
 }

@@ -44,7 +44,8 @@ func TestNginxStopsGracefully(t *testing.T) {
 	p.lb1.Run("cd /root; rhid init --node lb-1=10.1.0.11,lb-2=10.1.0.12 --router 10.1.0.1 --router-asn 65000 --asn 65010 " +
 		"--vip 10.255.0.10 --port 443")
 	p.lb1.Run(`cd /root; sed -i -E 's|^    check: .*|    check: {all: [port, nginx]}|' rhid.yaml
-		printf 'checks:\n  port: {type: tcp, address: "self:443"}\n  nginx: {type: process, pid_file: /run/nginx.pid, name: nginx, watch_exit: true}\n' >>rhid.yaml`)
+		printf 'checks:\n  port: {type: tcp, address: "self:443"}\n' >>rhid.yaml
+		printf '  nginx: {type: process, pid_file: /run/nginx.pid, name: nginx, watch_exit: true}\n' >>rhid.yaml`)
 	p.rollOut()
 	p.lb1.Run("rhid failback --wait 1m")
 	p.closeListeners("systemctl stop --no-block nginx")
