@@ -45,6 +45,9 @@ type Result struct {
 	OnBackups bool `json:"-"`
 	// ServersFailing is set, with OK, when a proxy's latest checks of its servers have failed, but it has not marked them down yet.
 	ServersFailing bool `json:"-"`
+	// AllServersSilent is set, with a failure, when neither a proxy's active servers nor its backups answer. Those are in different
+	// places, so the fault is probably on this host's side.
+	AllServersSilent bool `json:"-"`
 
 	// Warning is set when a command exited with status 1 and this counted as OK.
 	Warning bool `json:"warning,omitempty"`

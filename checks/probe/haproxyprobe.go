@@ -164,6 +164,7 @@ func (p *haproxyProbe) judge(ctx context.Context, b *haproxyBackend, row *haprox
 	if wrong := slices.Concat(p.closedFrontend(b), missing, p.exceededLimits(row), tooHigh); len(wrong) > 0 {
 		res := checks.Failf(checks.CauseAnswer, "%s", strings.Join(wrong, "; ")).Result("")
 		res.Confirmed = p.WatchServers && len(missing) > 0 && !b.frontend.closed()
+		res.AllServersSilent = res.Confirmed && b.areAllSilent()
 		return res
 	}
 	// This is no failure, because the statistics do not show whether the backend answers requests by itself.

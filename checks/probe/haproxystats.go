@@ -33,6 +33,7 @@ type haproxyRow struct {
 
 	unchecked bool // up only because HAProxy assumes so until its first health check
 	failing   bool // still up, although its latest health check has failed
+	silent    bool // Its latest health check got no answer to its SYN.
 	spare     bool // a slot that holds no server, as of a server-template
 }
 
@@ -201,6 +202,7 @@ func newHAProxyRow(rec []string, columns []string) (row haproxyRow, err error) {
 	tracksUnchecked := get("tracked") != "" && strings.HasPrefix(row.status, "UP 1/")
 	row.unchecked = (strings.HasPrefix(row.status, "UP") && strings.HasSuffix(get("check_status"), "INI")) || tracksUnchecked
 	row.failing = strings.HasPrefix(row.status, "UP ") && strings.Contains(row.status, "/") && !row.unchecked
+	row.silent = strings.HasSuffix(get("check_status"), "L4TOUT")
 	// A slot waits for an address from DNS, or has been disabled from the start, so that it has never gone down.
 	// The address itself is not shown at the level "user".
 	row.spare = row.status == "MAINT (resolution)" || (row.status == "MAINT" && get("chkdown") == "0")
@@ -325,6 +327,15 @@ func (b *haproxyBackend) lostActiveServers() bool {
 	isActive := func(s haproxyRow) bool { return s.active > 0 }
 	serves := func(s haproxyRow) bool { return isActive(s) && s.takesClients() }
 	return slices.ContainsFunc(b.servers, isActive) && !slices.ContainsFunc(b.servers, serves)
+}
+
+// areAllSilent reports whether the backend has active servers and backups, and none of them answers its health check.
+func (b *haproxyBackend) areAllSilent() bool {
+	checked := slices.DeleteFunc(slices.Clone(b.servers), func(s haproxyRow) bool { return strings.HasPrefix(s.status, "MAINT") })
+	isActive := func(s haproxyRow) bool { return s.active > 0 }
+	isBackup := func(s haproxyRow) bool { return s.active == 0 }
+	answers := func(s haproxyRow) bool { return !s.silent }
+	return slices.ContainsFunc(checked, isActive) && slices.ContainsFunc(checked, isBackup) && !slices.ContainsFunc(checked, answers)
 }
 
 // describeIdle names the active servers that take no clients although they have not failed, as in
