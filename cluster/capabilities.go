@@ -44,6 +44,9 @@ const CapabilityGroupWait = "group-wait"
 // CapabilityStandbyOrder means that the node's election honours services.State.Blocked and Restarted.
 const CapabilityStandbyOrder = "standby-order"
 
+// CapabilityProxyRestarts means that the node's election honours services.State.BrieflyAway.
+const CapabilityProxyRestarts = "proxy-restarts"
+
 // CapabilityKeptLSAs means that the node reads back from FRR, and has it keep its flushed LSAs as long as all nodes do.
 // It depends on the configuration, so Capabilities does not list it.
 const CapabilityKeptLSAs = "kept-lsas"
@@ -56,7 +59,7 @@ func Capabilities() []string {
 	return []string{
 		CapabilityNodeTag, CapabilityStateDeltas, CapabilityAlarms, CapabilityTrafficShift, CapabilityKeepConnections,
 		CapabilityGroups, CapabilityDrills, CapabilityForgetPaths, CapabilityServiceProbes, CapabilityDNSLatency, CapabilityJournalPush,
-		CapabilityGroupWait, CapabilityDNSAliases, CapabilityStandbyOrder,
+		CapabilityGroupWait, CapabilityDNSAliases, CapabilityStandbyOrder, CapabilityProxyRestarts,
 	}
 }
 

@@ -63,6 +63,10 @@ type State struct {
 	Blocked   bool `json:"blocked,omitempty"`   // it is a standby, and standby probes show that it would not accept clients
 	Restarted bool `json:"restarted,omitempty"` // it is in its first hold-down, which ends by itself, and has had no fault
 
+	// BrieflyAway means that the node is in a hold-down only because its daemon or its proxy has restarted. It is set only while every
+	// live node's election honours it.
+	BrieflyAway bool `json:"briefly_away,omitempty"`
+
 	// OnBackups means that the node's proxy has only backup servers left, so that any node with active servers is preferred.
 	// With one election in each site, it lasts through the hold-down that follows.
 	OnBackups bool `json:"on_backups,omitempty"`

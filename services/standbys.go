@@ -57,15 +57,20 @@ func (c *Candidate) onBackups() bool { return c.state.OnBackups && c.Fitness == 
 // isPassedOver reports whether the node is not needed, and no operator has asked for it.
 func (c *Candidate) isPassedOver() bool { return c.isUnneeded && c.overrideClock == 0 && c.Share == 0 }
 
-// preferRestartedNodes ends the hold-down of a node that has only restarted, if the active node is drained or stops.
+// preferRestartedNodes ends the hold-down of a node that has only restarted, if the active node is drained, stops, or loses its proxy.
 // The service has to move anyway, and a later standby would keep it only until that hold-down ends.
 // Without this, a rolling upgrade would take the service through every node.
 func preferRestartedNodes(s *Service, group []Candidate) {
-	if s.Announcers != 1 || !slices.ContainsFunc(group, Candidate.isLeaving) {
+	isAskedToLeave := slices.ContainsFunc(group, Candidate.isLeaving)
+	hasToMove := isAskedToLeave || slices.ContainsFunc(group, Candidate.hasLostProxy)
+	if s.Announcers != 1 || !hasToMove {
 		return
 	}
+	hasOnlyRestarted := func(c Candidate) bool {
+		return (c.state.BrieflyAway || (c.state.Restarted && isAskedToLeave)) && c.Fitness == Trial && !c.comesLast
+	}
 	hasSuccessor := slices.ContainsFunc(group, func(c Candidate) bool {
-		return c.Holds && c.Fitness >= Trial && !c.hasOnlyRestarted()
+		return c.Holds && c.Fitness >= Trial && !hasOnlyRestarted(c)
 	})
 	if hasSuccessor {
 		return
@@ -73,7 +78,7 @@ func preferRestartedNodes(s *Service, group []Candidate) {
 	for i := range group {
 		c := &group[i]
 		isLaterStandby := func(other Candidate) bool { return other.Fitness == Ready && c.Precedes(other) }
-		if c.hasOnlyRestarted() && slices.ContainsFunc(group, isLaterStandby) {
+		if hasOnlyRestarted(*c) && slices.ContainsFunc(group, isLaterStandby) {
 			c.Fitness = Ready
 			c.Reason = Reason{Code: CodeHealthy, Evidence: "it has only restarted, and the service has to move anyway"}
 		}
@@ -85,6 +90,7 @@ func (c Candidate) isLeaving() bool {
 	return c.Holds && c.Fitness == Drained && (c.drained || c.stopping)
 }
 
-func (c Candidate) hasOnlyRestarted() bool {
-	return c.state.Restarted && c.Fitness == Trial && !c.comesLast
+// hasLostProxy reports that the node announces the service, although its proxy has exited or no longer listens.
+func (c Candidate) hasLostProxy() bool {
+	return c.Holds && c.Fitness <= Stuck && c.state.Code == CodeNoListener
 }

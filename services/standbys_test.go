@@ -66,3 +66,36 @@ func TestPlannedMoveGoesToANodeThatHasOnlyRestarted(t *testing.T) {
 		t.Run(tt.name, tt.run)
 	}
 }
+
+func TestRestartedProxyHandsOverToANodeThatWasBrieflyAway(t *testing.T) {
+	const returns, staysAway = "[a1:0] announce chosen", "[b1:0] withdraw failback-hold"
+	brieflyAway := edit("a1", func(s *State) { s.BrieflyAway = true })
+	lostProxy := edit("a2", func(s *State) { s.Code = CodeNoListener })
+	for _, tt := range []rule{
+		{"the active node loses its proxy", "a1=t a2=k+ b1=r", "a1", with(brieflyAway, lostProxy), returns},
+		{"the active node stops", "a1=t a2=l+ b1=r", "a1", with(brieflyAway), returns},
+		{"not after another fault of the active node", "a1=t a2=k+ b1=r", "a1", with(brieflyAway), staysAway},
+		{"not as older releases say it", "a1=t a2=k+ b1=r", "a1", with(restarted("a1"), lostProxy), staysAway},
+	} {
+		t.Run(tt.name, tt.run)
+	}
+}
+
+func TestNodeOnBackupsServesUnlessABetterOneCan(t *testing.T) {
+	onBackups := edit("a1", func(s *State) { s.OnBackups = true })
+	for nodes, tt := range map[string]struct {
+		set  []setting
+		want Verdict
+	}{
+		"a1=t b1=r":  {with(onBackups), Withdraw},
+		"a1=t b1=d":  {with(onBackups), Announce},
+		"a1=t b1=t":  {with(onBackups, blocked("b1")), Announce},
+		"a1=t+ b1=r": {with(onBackups, blocked("b1"), perSite), Announce},
+	} {
+		t.Run(nodes, func(t *testing.T) {
+			if got := (rule{nodes: nodes, self: "a1", set: tt.set}).decide().Verdict; got != tt.want {
+				t.Errorf("the verdict of a1 is %s, want %s", got, tt.want)
+			}
+		})
+	}
+}

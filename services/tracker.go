@@ -65,7 +65,7 @@ type Tracker struct {
 	resumable    bool      // hold-down was ended by EndHoldDown, so ResumeHoldDown can undo that
 	failed       bool      // it has failed at least once since start-up
 	damping
-	excusable *damping // the state before the penalty for the present loss of its routers
+	excusable *damping // the state before the penalty for the present failure
 }
 
 type damping struct {
@@ -103,18 +103,11 @@ const sessionRetryWindow = time.Second
 // Routed records why routes cannot be advertised. A Reason without a code means that they can.
 func (t *Tracker) Routed(why Reason, now time.Time) {
 	was := t.eligible()
-	before := t.damping
 	t.noRoute = why
 	t.recordTransition(was, now.Sub(t.penaltyAt) >= sessionRetryWindow, now)
-	switch {
-	case why.Code == "":
-		t.excusable = nil
-	case was:
-		t.excusable = new(before)
-	}
 }
 
-// ExcuseRouterLoss takes back the penalty for the present loss of its routers, because every node has lost them.
+// ExcuseRouterLoss takes back the penalty for the present failure, such as the loss of its routers, because every node has it.
 func (t *Tracker) ExcuseRouterLoss() {
 	if t.excusable != nil {
 		t.damping = *t.excusable
@@ -131,9 +124,11 @@ func (t *Tracker) recordTransition(wasEligible, penalise bool, now time.Time) {
 		if !wasEligible {
 			t.RestartHoldDown(now)
 		}
+		t.excusable = nil
 		return
 	}
 	if wasEligible && penalise {
+		t.excusable = new(t.damping)
 		t.Penalise(now)
 	}
 	if wasEligible || t.health == HealthDown {

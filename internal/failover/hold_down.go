@@ -58,12 +58,12 @@ func (s *service) awaitsEarlierFailback(asked bool) bool {
 	return false
 }
 
-// returnBehindSuccessor gives a new term to a node that recovers while it is still handing the service over. With `failback.mode: never`
-// there is no hold-down, and only the term says which of two announcers stays. The node whose failure a drill simulates keeps its term, and
-// takes the service back.
+// returnBehindSuccessor gives a new term to a node that recovers while it is still handing the service over. Only the term says which of
+// two announcers stays if they are equally fit: with `failback.mode: never`, or if the successor is in its hold-down or damped. The node
+// whose failure a drill simulates keeps its term, and takes the service back.
 func (s *service) returnBehindSuccessor(next services.Fitness) {
 	recovers := next > s.state.Fitness && next >= services.Trial && !s.state.Displaced
-	if !recovers || s.act.Verdict != services.Hold || s.view.Model.Rules.Failback != services.FailbackNever {
+	if !recovers || s.act.Verdict != services.Hold {
 		return
 	}
 	for peer := range s.view.Node.LivePeers {

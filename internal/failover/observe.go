@@ -96,7 +96,9 @@ func (s *service) applyCommands() override.Requests {
 	if asked.Withdrawal {
 		s.requests.Withdrawal = s.view.Now
 	}
-	if s.awaitsEarlierFailback(asked.Failback) {
+	// A hold-down follows the forgotten losses, and the next evaluation ends it.
+	wasUnsteady := asked.Failback && s.evidence.ForgetServerLosses()
+	if s.awaitsEarlierFailback(asked.Failback) || wasUnsteady {
 		asked.Failback = false
 	}
 	// The request stays open until this node is healthy, has its proxy, and is no longer blocked.
@@ -137,7 +139,8 @@ func (s *service) updateFitness(network evidence.Summary, shared *surroundings) 
 		Blocked:           s.blocked,
 		GivesWay:          s.givesWayToLastResort(),
 		Listens:           s.contact.listens,
-		SharedRouterLoss:  s.contact.stall.routerIsLost || (s.contact.absence.ongoing && s.sharesRouterLoss()),
+		SharedFailure:     s.sharesFailure(),
+		Recovered:         s.attempts.action.HoldDown,
 		InDrill:           shared.drills.Affects(s.view.Name),
 		Victim:            shared.drills.IsVictim(s.view.Name),
 	}

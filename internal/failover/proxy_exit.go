@@ -16,6 +16,7 @@ import (
 // proxyExit is the latest exit of the service's proxy on this node.
 type proxyExit struct {
 	why        string    // why this node has no proxy; empty if it has one
+	since      time.Time // when it lost its proxy; zero if it has one
 	returnedAt time.Time // when the health check stopped reporting that exit
 }
 
@@ -36,6 +37,7 @@ func (s *service) exitedProxy() services.Reason {
 	if s.act.Verdict == services.Announce || !s.view.Within(exit.returnedAt, wait) {
 		exit.why = s.health.Exit
 	}
+	s.view.TrackSince(&exit.since, exit.why != "")
 	if exit.why == "" {
 		return services.Reason{}
 	}

@@ -15,10 +15,15 @@ import (
 //
 // Capability: fitness.
 
+const unsteadyServers = "its proxy keeps losing its active servers"
+
 // proxyServers is what this node has concluded about the servers behind the service's proxy.
 type proxyServers struct {
-	areMissing bool      // the fitness is Out for lack of servers
-	changedAt  time.Time // since when a change of areMissing has been delayed; zero if no change waits
+	areLost       bool      // the health check finds no server
+	areMissing    bool      // the fitness is Out for lack of servers
+	changedAt     time.Time // since when a change of areMissing has been delayed; zero if no change waits
+	failingSince  time.Time // since when the proxy's checks of its last servers have failed; zero otherwise
+	unsteadySince time.Time // since when the proxy has kept losing its active servers; zero otherwise
 
 	onBackupsSince time.Time // since when only backup servers are up; zero otherwise
 	yields         bool      // only backup servers have been up for so long that other nodes are preferred
@@ -31,23 +36,29 @@ type proxyServers struct {
 //
 // A proxy with clients notices dead servers sooner than a standby's proxy does. So a node that announces counts a failure only after
 // ServerSpread (0.65 s), by when the standbys' first checks have failed too (see doubtServers). While a peer announces, a standby counts a
-// return only after ServerReturnSpread (1.3 s). The result is true while this node waits.
+// failure or a return only after StandbyServerSpread (1.3 s). Servers that may have gone with the LAN's routers are awaited for as long as
+// those routers are. The result is true while this node waits.
 //
-// Without this rule, the service would move to a node that has not yet noticed the same failure, and then move again.
+// Without this rule, the service would move to a node that has not yet noticed the same failure, or leave its site when the gateway fails
+// over.
 //
-// Scripts: site-loses-its-servers, shared-servers-fail.
+// Scripts: site-loses-its-servers, shared-servers-fail, servers-go-with-the-gateway.
 func (s *service) awaitsOtherProxies(result health.Result) bool {
 	servers := &s.servers
+	node := s.view.Node // The service's own clock stands still between evaluations.
+	servers.areLost = result.LacksServers
+	node.TrackSince(&servers.failingSince, result.LacksServers || s.health.ServersFailing())
 	isAlive := func(peer *cluster.NodeView) bool { return peer.Liveness == cluster.Alive }
-	fails := result.LacksServers && !servers.areMissing && s.act.Announcing()
-	returns := result.Health > services.HealthDown && servers.areMissing && !s.act.Announcing() &&
-		slices.ContainsFunc(s.view.Announcers(), isAlive)
-	s.view.Node.TrackSince(&servers.changedAt, fails || returns) // The service's own clock stands still between evaluations.
+	isStandby := !s.act.Announcing() && slices.ContainsFunc(s.view.Announcers(), isAlive)
+	fails := result.LacksServers && !servers.areMissing && (isStandby || s.act.Announcing())
+	returns := result.Health > services.HealthDown && servers.areMissing && isStandby
+	node.TrackSince(&servers.changedAt, fails || returns)
 	wait := timing.ServerSpread
-	if returns {
-		wait = timing.ServerReturnSpread
+	if isStandby {
+		wait = timing.StandbyServerSpread
 	}
-	if s.view.Within(servers.changedAt, wait) {
+	awaitsRouters := fails && s.mayHaveLostServersWithRouters() && s.view.Within(servers.failingSince, s.routersTime()+timing.ServerSpread)
+	if awaitsRouters || s.view.Within(servers.changedAt, wait) {
 		return true
 	}
 	servers.changedAt = time.Time{}
@@ -55,16 +66,29 @@ func (s *service) awaitsOtherProxies(result health.Result) bool {
 	return false
 }
 
+// routersTime is how long a fault of the LAN's routers may last before another site takes over.
+func (s *service) routersTime() time.Duration { return 2 * s.view.Node.Config().Cluster.LossTime }
+
+// mayHaveLostServersWithRouters reports whether the LAN's routers have failed, or the servers of all sites have gone silent together.
+// A site peer that is Ready shows that the fault is this node's own.
+func (s *service) mayHaveLostServersWithRouters() bool {
+	isReadyHere := func(c services.Candidate) bool {
+		return c.Fitness == services.Ready && !c.Holds && c.Node != s.view.Node.Self() && !s.view.Node.IsRemote(c.Node)
+	}
+	isOwnFault := s.act.Announcing() && slices.ContainsFunc(s.plan.Candidates, isReadyHere)
+	return !isOwnFault && (s.health.AllServersSilent() || s.evidence.LANFails() || s.evidence.LANFault() != "")
+}
+
 // doubtServers decides whether a standby may take over while the last servers of its proxy fail their checks.
 //
-// From the first failed check until the proxy's verdict, the standby is Out if no fit node announces in its election. Otherwise it is Trial,
+// From the first failed check until the failure counts, the standby is Out if no fit node announces in its election. Otherwise it is Trial,
 // which raises no alarm. No hold-down follows if the servers pass their next check.
 //
 // Without this rule, a site's dead servers would take the service from a1 to a2, whose proxy is still counting, and only then to b1.
 //
 // Script: standbys-notice-servers-late.
 func (s *service) doubtServers(state *services.State) {
-	if s.act.Announcing() || !s.health.ServersFailing() {
+	if s.act.Announcing() || !(s.health.ServersFailing() || s.servers.areLost) {
 		return
 	}
 	const why = "its proxy's servers have begun to fail their checks"
@@ -80,10 +104,11 @@ func (s *service) doubtServers(state *services.State) {
 
 // yieldsOnBackups decides when a node whose proxy has only backup servers left gives way to the other nodes.
 //
-// A standby gives way after OnBackups (4 s), and an announcer SilentServerSpread (2.5 s) later. While a site peer has not given way, the
-// announcer waits for SlowProxy (30 s), because that peer may only be slow to notice, and the backups serve the clients. A node that
-// gives way has the fitness Trial, and is elected only if no node with active servers is fit, in any site. A hold-down starts when the
-// active servers return. The result is the reason, or the zero value.
+// A standby gives way after OnBackups (4 s), or after twice loss_time if that is longer, because the servers may have a gateway that fails
+// over. An announcer gives way SilentServerSpread (2.5 s) later. While a site peer has not given way, the announcer waits for SlowProxy
+// (30 s), because that peer may only be slow to notice, and the backups serve the clients. A node that gives way has the fitness Trial, and
+// is elected only if no node with active servers is fit, in any site. A hold-down starts when the active servers return. The result is the
+// reason, or the zero value.
 //
 // Without this rule, every client would cross the WAN between the proxy and its server until somebody repaired the servers.
 //
@@ -92,20 +117,24 @@ func (s *service) yieldsOnBackups() services.Reason {
 	servers := &s.servers
 	onBackups := s.health.OnBackups()
 	s.view.TrackSince(&servers.onBackupsSince, onBackups)
-	var wait time.Duration
-	switch {
-	case !onBackups || !s.act.Announcing():
-		wait = timing.OnBackups
-	case s.sitePeerCountsOnServers():
-		wait = timing.SlowProxy
-	default:
-		wait = timing.OnBackups + timing.SilentServerSpread
+	wait := max(timing.OnBackups, s.routersTime())
+	if s.act.Announcing() {
+		wait += timing.SilentServerSpread
 	}
-	servers.yields = onBackups && (servers.yields || !s.view.Within(servers.onBackupsSince, wait))
-	if !servers.yields {
+	isLost := (onBackups || servers.areLost) && !s.mayHaveLostServersWithRouters()
+	s.view.TrackSince(&servers.unsteadySince, onBackups || s.evidence.HasServerLosses())
+	awaitsPeer := s.act.Announcing() && s.view.Within(servers.unsteadySince, timing.SlowProxy) && s.sitePeerCountsOnServers()
+	keepsFailing := s.evidence.ServersKeepFailing(isLost, awaitsPeer)
+	isDue := onBackups && (servers.yields || (!awaitsPeer && !s.view.Within(servers.onBackupsSince, wait)))
+	servers.yields = isDue || keepsFailing
+	switch {
+	case keepsFailing:
+		return services.Reason{Code: services.CodeDegraded, Evidence: unsteadyServers}
+	case isDue:
+		return services.Reason{Code: services.CodeDegraded, Evidence: "its proxy has only backup servers left"}
+	default:
 		return services.Reason{}
 	}
-	return services.Reason{Code: services.CodeDegraded, Evidence: "its proxy has only backup servers left"}
 }
 
 // sitePeerCountsOnServers reports whether a standby of this site is fit, and has not given way for lack of active servers.

@@ -22,6 +22,7 @@ import (
 func (e *Engine) trackAlarms(s *service) {
 	current := s.status(e.drills)
 	own := cluster.ServiceState{State: s.state, Clients: s.clients.published.Evidence, SpotChecks: s.spotChecks.Published()}
+	own.LANFault = s.evidence.LANFault()
 	s.alarms.TrackSymptoms(&s.view, &own, s.evidence.OwnPaths)
 	s.alarms.TrackPartialLoss(&s.view)
 	s.alarms.RecordProbes(&s.view, alarms.Probes{
@@ -115,9 +116,13 @@ func (s *service) status(drills *drill.Runner) status.Service {
 		Changed: s.alarms.Changed, GroupSplit: s.alarms.GroupSplit, Short: s.alarms.Short, Redundancy: s.alarms.Redundancy,
 	}
 	out.KeepsFailingSince = s.evidence.KeepsFailingSince
+	if s.servers.yields && out.Degraded.IsZero() {
+		out.Degraded, out.Outcome.Detail = s.servers.unsteadySince, unsteadyServers
+	}
 	out.SteppedDownSince = s.alarms.SteppedDownSince
 	out.UndoneSince = s.alarms.UndoneSince
 	out.ClientsSince = s.alarms.ClientsSince
+	out.LANFaultAt = s.alarms.LANFaultAt
 	out.PartialLoss = s.alarms.PartialLoss
 	out.SpotChecks = s.spotChecks.Published()
 	out.FilteredSince = s.alarms.FilteredSince

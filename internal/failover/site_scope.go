@@ -5,6 +5,7 @@ import (
 
 	"rhid/cluster"
 	"rhid/internal/config/model"
+	"rhid/internal/failover/timing"
 	"rhid/internal/failover/view"
 	"rhid/services"
 )
@@ -61,12 +62,12 @@ func canLoseByMED(v *view.Service, silent string) bool {
 	return known && v.Model.Conf.Scope == "site" && v.Via(model.ViaBGP) && peer.ASN == v.Node.Model.Self.ASN
 }
 
-// awaitsOSPFRouteInSite decides whether a healthy node keeps its rank while OSPF routers may lack its successor's route.
+// awaitsOSPFRouteInSite decides whether a node keeps its rank while OSPF routers may lack its successor's route.
 //
 // This rule applies with `scope: site`. Suppose that a2 hands over to a1 in the same site, while b1 announces in another site. Then a2
 // keeps its rank until the route of a1 is exported. If a1 has withdrawn that route only recently, routers may mistake the new LSA for the
 // old one and reject it; a2 then keeps its rank for up to RejectedLSA (20 s). The routers that have both routes divide the clients between
-// a1 and a2 meanwhile.
+// a1 and a2 meanwhile. If the proxy of a2 has exited, a2 waits only until a1 announces, and for at most one Turn (0.5 s).
 //
 // Without this rule, a router that lacks the route of a1 would prefer b1 to the worst rank of a2. The site's clients would go to b1, and
 // their connections would be reset when they return.
@@ -74,7 +75,9 @@ func canLoseByMED(v *view.Service, silent string) bool {
 // Script: site-awaits-rejected-lsa.
 func (s *service) awaitsOSPFRouteInSite(d *services.Decision) bool {
 	stillHasRank := s.act.Announcing() && s.act.Rank < s.worstRank()
-	if s.view.Model.Conf.Scope != "site" || !stillHasRank || s.state.Fitness < services.Drained {
+	isHealthy := s.state.Fitness >= services.Drained
+	hasJustLostProxy := s.view.Via(model.ViaKernel) && s.view.Within(s.proxyExit.since, timing.Turn)
+	if s.view.Model.Conf.Scope != "site" || !stillHasRank || (!isHealthy && !hasJustLostProxy) {
 		return false
 	}
 	isElsewhere := func(peer *cluster.NodeView) bool { return !s.view.SameScope(peer) }
@@ -83,9 +86,12 @@ func (s *service) awaitsOSPFRouteInSite(d *services.Decision) bool {
 	}
 	for peer := range s.view.Node.LivePeers {
 		state := peer.Service(s.view.Name)
-		isSuccessor := s.view.SameScope(peer) && d.Candidate(peer.Name).Chosen && state.Announcing
-		isOnItsWay := s.view.Via(model.ViaKernel) && !state.IsExported()
-		if isSuccessor && (isOnItsWay || s.evidence.MayBeRejected(peer)) {
+		isSuccessor := s.view.SameScope(peer) && d.Candidate(peer.Name).Chosen
+		isOnItsWay := !state.Announcing || state.Handover != cluster.HandoverNone
+		if isHealthy {
+			isOnItsWay = state.Announcing && ((s.view.Via(model.ViaKernel) && !state.IsExported()) || s.evidence.MayBeRejected(peer))
+		}
+		if isSuccessor && isOnItsWay {
 			return true
 		}
 	}

@@ -31,7 +31,7 @@ func (s *Snapshot) Raised() []control.Alarm {
 		out = append(out, drainAlarms(r, s.Now)...)
 		hasLastingFault := !r.KeepsFailingSince.IsZero() || r.PartialLoss.Lasts
 		if disturbed[r.Model.Name] || slices.ContainsFunc(r.SpotChecks, cluster.SpotCheck.IsFailure) || hasLastingFault {
-			out = append(out, s.awaitFailover(r, s.pathAlarms(r))...)
+			out = append(out, s.awaitRouters(r, s.awaitFailover(r, s.pathAlarms(r)))...)
 			out = append(out, s.blockedStandbyAlarms(r)...)
 		}
 	}

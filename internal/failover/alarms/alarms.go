@@ -48,6 +48,7 @@ type Service struct {
 	Redundancy status.Redundancy
 
 	ClientsSince  time.Time // when some node began to see its clients fail
+	LANFaultAt    time.Time // when some node last began to blame the routers of its LAN
 	FilteredSince time.Time // when some node began to blame its lost probes on a filter against probes
 	RefusedSince  time.Time // when a closed port began to refuse some node's service probes
 
@@ -65,6 +66,7 @@ type Service struct {
 	// loaded the new configuration too.
 	awaitedReload  bool
 	shortageLogged bool
+	lanFailed      bool // At the last evaluation, some node blamed the routers of its LAN.
 	loss           probeLoss
 	partialLoss    partialLoss
 	failedSince    map[string]time.Time // since when a fault makes each node unavailable
@@ -72,9 +74,9 @@ type Service struct {
 }
 
 // TrackSymptoms records since when any live node, including this one, reports each sign of trouble, such as failing clients or a step-down.
-// The argument `own` has this node's fields State, Clients and SpotChecks, and ownPaths has this node's probe results.
+// The argument `own` has this node's fields State, Clients, SpotChecks and LANFault, and ownPaths has this node's probe results.
 func (s *Service) TrackSymptoms(v *view.Service, own *cluster.ServiceState, ownPaths iter.Seq[cluster.Path]) {
-	var failing, filtered, refused, steppedDown, undone bool
+	var failing, lanFails, filtered, refused, steppedDown, undone bool
 	notePath := func(path cluster.Path) {
 		filtered = filtered || path.Filtered || (path.Unreachable && path.SoleObserver)
 		refused = refused || path.Service == cluster.ServiceRefused
@@ -82,6 +84,7 @@ func (s *Service) TrackSymptoms(v *view.Service, own *cluster.ServiceState, ownP
 	note := func(state *cluster.ServiceState) {
 		failing = failing || slices.ContainsFunc(state.Clients, cluster.ClientEvidence.IsOutage)
 		failing = failing || slices.ContainsFunc(state.SpotChecks, cluster.SpotCheck.IsFailure)
+		lanFails = lanFails || state.LANFault != ""
 		steppedDown = steppedDown || state.Code == services.CodeSteppedDown
 		undone = undone || state.TakesBackFrom != ""
 		for _, path := range state.Paths {
@@ -97,6 +100,10 @@ func (s *Service) TrackSymptoms(v *view.Service, own *cluster.ServiceState, ownP
 		note(&state)
 	}
 	v.TrackSince(&s.ClientsSince, failing)
+	if lanFails && !s.lanFailed && !v.Within(s.LANFaultAt, 2*v.Node.Config().Cluster.LossTime) {
+		s.LANFaultAt = v.Now
+	}
+	s.lanFailed = lanFails
 	v.TrackSince(&s.FilteredSince, filtered)
 	v.TrackSince(&s.RefusedSince, refused)
 	v.TrackSince(&s.SteppedDownSince, steppedDown)

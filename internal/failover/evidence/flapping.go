@@ -3,6 +3,7 @@ package evidence
 import (
 	"net/netip"
 	"slices"
+	"strings"
 	"time"
 
 	"rhid/cluster"
@@ -48,7 +49,23 @@ func (j judge) keepsRecurring(vip netip.Prefix) bool {
 	if j.net.OwnLinkDown() && !j.own.Act.Announcing() {
 		gaps.Forget()
 	}
+	// The nodes' sums differ, so each remembers the sign well before the first of them acts on it.
+	if isLost && gaps.Reach(&j.view.Clock, briefLosses*j.lossTime()/2) {
+		verdict.recurrence.see(&j.view.Clock, strings.Join(path.LastReached, ","))
+	}
 	return isLost && gaps.Reach(&j.view.Clock, briefLosses*j.lossTime())
+}
+
+// mayMoveForRecurrence applies mayMoveFor to a loss that recurs. No move helps while this LAN's routers keep failing; LANKeepsFailing
+// decides then.
+func (s *Service) mayMoveForRecurrence(vip netip.Prefix) bool {
+	recurrence := s.lossVerdicts[vip].recurrence
+	return !s.hasFrequentLANGaps() && s.mayMoveFor(recurrence, s.candidatesBesides(recurrence.node))
+}
+
+// hasFrequentLANGaps reports whether the failures of this LAN's routers have added up to the lowest limit.
+func (s *Service) hasFrequentLANGaps() bool {
+	return s.lanGaps.Reach(&s.view.Clock, standbyLANGaps*s.lossTime())
 }
 
 // sitePeerReachesItself reports whether the routers of this site return an announcer's path probes of a VIP to that announcer.
@@ -70,7 +87,8 @@ func (s *Service) hasFrequentLosses() bool {
 // trackRepeatedOutages decides when brief outages are reported as one that lasts.
 //
 // An outage is a time in which some node finds a VIP unreachable, or sees its clients fail. Once the outages add up to eight times
-// loss_time (16 s), the service counts as failing until there has been no outage for OutagePause (8 s).
+// loss_time (16 s), the service counts as failing until there has been no outage for OutagePause (8 s). A gap for which mayMoveFor allows
+// no move is an outage too.
 //
 // Without this rule, each alarm of a fault that no failover repairs would be too brief to page anybody.
 //
@@ -78,7 +96,11 @@ func (s *Service) hasFrequentLosses() bool {
 func (s *Service) trackRepeatedOutages() {
 	hasFailingClients := func(node string) bool { return len(cluster.FailingPorts(s.view.Reported(node).Clients)) > 0 }
 	isLostWithGossip := func(vip netip.Prefix) bool { return s.lossVerdicts[vip].recurs && !s.lossVerdicts[vip].credible }
-	isOut := !s.UnreachableSince.IsZero() || slices.ContainsFunc(s.view.Exporters(), hasFailingClients) ||
+	isEndured := func(vip netip.Prefix) bool {
+		return s.lossVerdicts[vip].isEndured && s.path(vip).RouteLost() && !s.peerServesClients(vip) && !s.sitePeerReaches(vip)
+	}
+	endures := s.enduresLANGap || s.servers.isEndured || slices.ContainsFunc(s.view.VIPs(), isEndured)
+	isOut := endures || !s.UnreachableSince.IsZero() || slices.ContainsFunc(s.view.Exporters(), hasFailingClients) ||
 		slices.ContainsFunc(s.view.VIPs(), isLostWithGossip)
 	s.outages.Track(&s.view.Clock, isOut, timing.GapScale{Unnoticed: s.lossTime(), Longest: s.stallTime()})
 	if isOut && s.outages.Reach(&s.view.Clock, repeatedOutages*s.lossTime()) && s.KeepsFailingSince.IsZero() {
@@ -93,11 +115,11 @@ func (s *Service) trackRepeatedOutages() {
 // LANKeepsFailing decides when a node treats its routers as lost because they fail repeatedly, each time too briefly for RouterStalled.
 //
 // The node adds up the durations of the routers' failures. An announcer treats its routers as lost when the sum reaches five times
-// loss_time (10 s), for as long as a node of another site could serve. A standby does so one loss_time earlier, so that it is not elected
-// in the announcer's place. The sum is cleared after GapMemory (30 s) without a failure, and when clients connect during a failure, which
-// shows that only probes are dropped. Routers that work part of the time are better than no service, so a standby uses its routers again in
-// two cases: the service has stayed unreachable for twice loss_time, or the standby has no path to any announcer even between the failures.
-// If that standby then announces a backup route, this rule does not make it withdraw the route.
+// loss_time (10 s), for as long as mayMoveFor allows a move to another site. A standby does so one loss_time earlier, so that it is not
+// elected in the announcer's place. The sum is cleared after GapMemory (30 s) without a failure, and when clients connect during a failure,
+// which shows that only probes are dropped. Routers that work part of the time are better than no service, so a standby uses its routers
+// again in two cases: the service has stayed unreachable for twice loss_time, or the standby has no path to any announcer even between the
+// failures. If that standby then announces, the move has not helped, and this rule does not make it give way again.
 //
 // Without this rule, each failure would restart the wait of RouterStalled, and the clients would be without service most of the time,
 // although another site is healthy.
@@ -106,6 +128,7 @@ func (s *Service) trackRepeatedOutages() {
 // flapping-filter-keeps-no-standby-out.
 func (s *Service) LANKeepsFailing(givenUp bool, own *clients.Decision) bool {
 	isOut := slices.ContainsFunc(s.view.VIPs(), func(vip netip.Prefix) bool { return s.isInLANGap(vip, givenUp, own) })
+	s.isInLANGapNow = isOut
 	hadGaps := s.lanGaps.HasAny()
 	s.lanGaps.Track(&s.view.Clock, isOut, timing.GapScale{Unnoticed: timing.LossNoticedAtRest, Longest: s.stallTime()})
 	if s.lanGaps.HasAny() != hadGaps {
@@ -121,10 +144,18 @@ func (s *Service) LANKeepsFailing(givenUp bool, own *clients.Decision) bool {
 	if isStandby || givenUp {
 		limit = standbyLANGaps * s.lossTime()
 	}
-	isNeeded := isStandby && (s.view.Elapsed(s.UnreachableSince, s.stallTime()) || s.isCutOffFromAnnouncers())
+	keepsFailing := s.lanGaps.Reach(&s.view.Clock, limit)
+	if isStandby || !keepsFailing {
+		s.flappingLAN.moveFailed = keepsFailing && (s.view.Elapsed(s.UnreachableSince, s.stallTime()) || s.isCutOffFromAnnouncers())
+	}
 	isBackup := s.view.Reported(s.self()).Backup
-	return s.lanGaps.Reach(&s.view.Clock, limit) && s.otherSiteCanServe() && !isNeeded && !isBackup
+	givesWay := keepsFailing && !isBackup && s.mayMoveFor(s.flappingLAN, s.otherSites())
+	s.enduresLANGap = keepsFailing && isOut && !givesWay && !isStandby && !own.Proven
+	return givesWay
 }
+
+// LANFails reports whether this LAN's routers seemed to fail at the last call of LANKeepsFailing.
+func (s *Service) LANFails() bool { return s.isInLANGapNow }
 
 // isInLANGap reports whether a VIP fails now because of this LAN: the gateway forwards nothing, the OSPF routes are missing, or the router
 // forwards nothing.
@@ -149,17 +180,13 @@ func (s *Service) isCutOffFromAnnouncers() bool {
 	return len(announcers) > 0 && !slices.ContainsFunc(announcers, mayBeReached)
 }
 
-// otherSiteCanServe reports whether a node of another site is fit. Each brief failure of the routers may interrupt gossip, so a node that
-// has only just become unheard counts too.
-func (s *Service) otherSiteCanServe() bool {
+// otherSites returns the states of the other sites' nodes. Each brief failure of the routers may interrupt gossip, so a node that has only
+// just become unheard counts too.
+func (s *Service) otherSites() (states []cluster.ServiceState) {
 	for peer := range s.view.Node.Peers {
-		state := peer.Service(s.view.Name)
-		if !s.view.Node.IsRemote(peer.Name) || !isFit(&state.State) {
-			continue
-		}
-		if peer.Liveness == cluster.Alive || s.view.Within(peer.Since, s.stallTime()+timing.Rejoin) {
-			return true
+		if s.view.Node.IsRemote(peer.Name) && (peer.Liveness == cluster.Alive || s.view.Within(peer.Since, s.stallTime()+timing.Rejoin)) {
+			states = append(states, peer.Service(s.view.Name))
 		}
 	}
-	return false
+	return states
 }

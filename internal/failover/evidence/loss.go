@@ -36,6 +36,8 @@ type lossVerdict struct {
 
 	briefLosses timing.Gaps
 	recurs      bool // The brief losses have added up to their limit (see keepsRecurring), and the probes are lost again.
+	recurrence  sign
+	isEndured   bool // The loss recurs, but no move is expected to help.
 
 	// knownFilter says which probes some node has found to be dropped by a filter against probes, since the probes last passed. It is kept
 	// when the service moves.
@@ -73,7 +75,9 @@ func (j judge) judgeVIP(vip netip.Prefix) {
 	verdict := j.lossVerdicts[vip]
 	verdict.foreign.isDiverted = j.isDiverted(vip)
 	verdict.credible, verdict.confirmed = j.judgeLoss(vip)
-	verdict.recurs = j.keepsRecurring(vip)
+	recurs := j.keepsRecurring(vip)
+	verdict.recurs = recurs && j.mayMoveForRecurrence(vip)
+	verdict.isEndured = recurs && !verdict.recurs
 	// Repeated brief losses make the VIP unreachable only if the whole route is lost. If just a port is lost, the announcer's client traffic
 	// decides, and the present loss is too new for that traffic to have contradicted it.
 	routeKeepsFailing := verdict.recurs && j.path(vip).RouteLost()

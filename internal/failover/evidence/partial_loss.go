@@ -23,6 +23,8 @@ type partialLossVerdict struct {
 	isReported bool          // Some node has found lost flows, or announces with a full conntrack table.
 	here       flowloss.Loss // the loss among the flows that go to this node
 	hereSince  time.Time
+	fullTable  sign
+	lostInHost sign // A loss on a link has no sign, because each node has its own link.
 
 	hasLossyLink      bool
 	soleObserverSince time.Time // since when this node loses flows on a path where another node loses none
@@ -50,6 +52,9 @@ func (j judge) judgePartialLoss() {
 			verdict.here = loss
 		}
 		elsewhere := reports.Worst(func(l flowloss.Loss) bool { return l.Node != j.self() })
+		if elsewhere.Place == flowloss.AtServer && !j.own.Act.Announcing() {
+			verdict.lostInHost.see(&j.view.Clock, elsewhere.Node)
+		}
 		failsElsewhere = failsElsewhere || elsewhere.Place == flowloss.AtServer
 		verdict.hasLossyLink = verdict.hasLossyLink || reports.HasLossyLink(j.self())
 		isSoleObserver = isSoleObserver || reports.IsSoleObserver(j.self())
@@ -57,6 +62,16 @@ func (j judge) judgePartialLoss() {
 	j.view.TrackSince(&verdict.soleObserverSince, isSoleObserver)
 	verdict.isSoleObserver = j.view.Elapsed(verdict.soleObserverSince, timing.PartialLossLasts)
 	j.view.TrackSince(&verdict.hereSince, verdict.here.Place.SinglesOutServer())
+	if verdict.here.Place == flowloss.AtServer {
+		verdict.lostInHost.see(&j.view.Clock, j.self())
+	}
+	if verdict.isReported {
+		for _, node := range j.view.Exporters() {
+			if j.view.Reported(node).ConntrackFull && (node == j.self() || !j.own.Act.Announcing()) {
+				verdict.fullTable.see(&j.view.Clock, node)
+			}
+		}
+	}
 	j.trackFlowRepairs(failsElsewhere)
 }
 
@@ -72,9 +87,8 @@ func (s *Service) flowReports(yield func(netip.Prefix, flowloss.Reports) bool) {
 // PartialFault decides whether the active node steps down for failing a share of its clients.
 //
 // The nodes measure the loss with surveys, which probe many flows. The active node steps down if the surveys show that it is the cause: its
-// own link loses flows, its conntrack table is full, or every node that probes it loses flows, including a site peer. A fit node without
-// such a fault must be available. The step-down waits until every fit node has surveyed its own link, for at most SurveyWait (2.5 s). The
-// node does not step down if a peer has already stepped down for the same fault, because such a fault may follow the service.
+// own link loses flows, its conntrack table is full, or every node that probes it loses flows, including a site peer. mayMoveFor must
+// allow the move. The step-down waits until every fit node has surveyed its own link, for at most SurveyWait (2.5 s).
 //
 // The argument hasListeners is true if this host itself answers the SYNs. Otherwise a dead server behind DNAT may be losing the flows.
 //
@@ -87,13 +101,14 @@ func (s *Service) PartialFault(own *Own, hasListeners bool) (fault search.Fault,
 	if !place.SinglesOutServer() || own.ActiveSince.IsZero() {
 		return fault, false
 	}
-	mayFollowService := s.anyLivePeer(func(state cluster.ServiceState) bool { return mayHaveLeftFor(place, &state) })
 	mayBeOtherRoute := s.view.HasUnheardCandidate() || s.view.Within(judge{s, own}.newestRoute(), s.settleTime())
 	isUncertain := place == flowloss.AtServer && (mayBeOtherRoute || !hasListeners)
-	hasSuccessor, allHaveSurveyed := s.soundSuccessors()
+	successors := s.candidatesBesides(s.self())
+	allHaveSurveyed := !slices.ContainsFunc(successors, owesSurvey)
 	allHaveSurveyed = allHaveSurveyed && (place != flowloss.AtServer || slices.ContainsFunc(s.view.Reported(s.self()).Paths, isSurveyed))
 	awaitsSurveys := !allHaveSurveyed && s.view.Within(verdict.hereSince, timing.SurveyWait)
-	if mayFollowService || isUncertain || !hasSuccessor || awaitsSurveys {
+	signs := map[flowloss.Place]sign{flowloss.Conntrack: verdict.fullTable, flowloss.AtServer: verdict.lostInHost}
+	if isUncertain || awaitsSurveys || !s.mayMoveFor(signs[place], successors) {
 		return fault, false
 	}
 	if !own.SteppedDown {
@@ -103,27 +118,9 @@ func (s *Service) PartialFault(own *Own, hasListeners bool) (fault search.Fault,
 	return search.Fault{Reason: verdict.here.String(), Arrived: place != flowloss.OnLink}, true
 }
 
-// mayHaveLeftFor reports whether a peer may have stepped down for the same kind of flow loss that this node has now. A loss on this node's
-// link is never the same, because each node has its own link.
-func mayHaveLeftFor(place flowloss.Place, state *cluster.ServiceState) bool {
-	isUnexplained := place == flowloss.AtServer && !state.Readiness.IsBlocked()
-	return state.Code == services.CodeSteppedDown && (isUnexplained || (place == flowloss.Conntrack && state.ConntrackFull))
-}
-
-// soundSuccessors reports whether some fit peer could take over without a known fault that would fail clients too. It also reports whether
-// every fit peer has finished its survey, which measures lost flows with probes from many source ports.
-func (s *Service) soundSuccessors() (exist, allHaveSurveyed bool) {
-	allHaveSurveyed = true
-	for peer := range s.view.Node.LivePeers {
-		state := peer.Service(s.view.Name)
-		if state.Fitness < services.Trial || !slices.Contains(s.view.Model.Conf.Order, peer.Name) {
-			continue
-		}
-		hasLossyLink := slices.ContainsFunc(state.Paths, func(p cluster.Path) bool { return p.Survey.Link == cluster.LinkLossy })
-		exist = exist || (!hasLossyLink && !state.ConntrackFull && !state.Readiness.IsBlocked())
-		allHaveSurveyed = allHaveSurveyed && slices.ContainsFunc(state.Paths, isSurveyed)
-	}
-	return exist, allHaveSurveyed
+// owesSurvey reports whether a fit node has yet to finish its survey.
+func owesSurvey(state cluster.ServiceState) bool {
+	return state.Fitness >= services.Trial && !slices.ContainsFunc(state.Paths, isSurveyed)
 }
 
 func isSurveyed(path cluster.Path) bool { return path.Survey.Port != 0 }

@@ -36,8 +36,13 @@ type Service struct {
 	outages        timing.Gaps
 	outagePausedAt time.Time // when the last outage ended, while KeepsFailingSince is set
 
+	servers serverLosses
+
 	lanFault         cluster.LANFault
 	lanGaps          timing.Gaps
+	isInLANGapNow    bool
+	flappingLAN      sign      // Its move has failed if the other sites do not serve this LAN's clients.
+	enduresLANGap    bool      // The LAN keeps failing, fails now, and this announcer stays all the same.
 	servedInGapSince time.Time // since when clients connect although the LAN's routers seem to fail
 
 	sitePeerSuspectsSince time.Time // since when a peer in this site reports a loss

@@ -18,6 +18,10 @@ import (
 // describeStandbys reports, for each port, whether the nodes that could take over would accept its clients.
 func (s *Service) describeStandbys() (known clients.Standbys) {
 	successors, areFit := s.possibleSuccessors()
+	if s.ConntrackIsFull() && s.partialLoss.fullTable.moveFailed {
+		// The load would fill the next node's table too. The standby probes cannot show that, because a standby has no load.
+		return clients.Standbys{NoneAccepts: readiness.PortsOf(s.view.Model.Conf)}
+	}
 	if len(successors) == 0 {
 		return known
 	}

@@ -143,23 +143,28 @@ func (s *Service) isReturning(c *services.Candidate) bool {
 	}
 }
 
-// hasOnlyRestarted decides whether a node in hold-down may get the service when the active node is drained or stops.
+// describeRestart decides whether a node in hold-down may get the service when the active node is drained, stops, or loses its proxy.
 //
-// The node may get the service during its first hold-down after a start, if that hold-down ends by itself and the node has had no fault.
-// The election then prefers the node to the later standbys, provided that every running node has release 0.7.0 or later.
+// The node may get the service during its first hold-down after a start, if that hold-down ends by itself and the node has had no fault. So
+// it may during the hold-down after a restart of its proxy. The election then prefers the node to the later standbys. That needs release
+// 0.7.0 on every running node, and 0.10.0 where a proxy is concerned.
 //
-// Without this rule, a rolling upgrade would take the service through every node before the service returns to the first node.
+// Without this rule, a rolling upgrade or a restart of each proxy would take the service through every node before it returns to the first.
 //
-// Script: rolling-upgrade.
-func (s *Service) hasOnlyRestarted(state *services.State, in *Input) bool {
+// Scripts: rolling-upgrade, proxies-restart-in-turn.
+func (s *Service) describeRestart(state *services.State, in *Input) {
 	hasFault := !s.tracker.Starting() || s.impaired || s.blocked || in.SteppedDown != ""
 	s.pastFirstHoldDown = s.pastFirstHoldDown || s.wait.due || hasFault
 	heldDown := state.Code == services.CodeFailback && state.Soon
-	if s.pastFirstHoldDown || !heldDown || in.InDrill || !s.view.Node.Settled() {
-		return false
+	proxyRestarted := s.holdDownReason == ListenerReturned && !s.impaired && !s.blocked
+	if (s.pastFirstHoldDown && !proxyRestarted) || !heldDown || in.InDrill || !s.view.Node.Settled() {
+		return
 	}
 	// EndHoldDownIfBest would not end the hold-down while another site has DNS clients.
-	return s.view.Node.LivePeersHave(cluster.CapabilityStandbyOrder) && !s.dns.OtherSiteHasClients(s.view.Name, services.Ready, false)
+	if !s.dns.OtherSiteHasClients(s.view.Name, services.Ready, false) {
+		state.Restarted = !s.pastFirstHoldDown && s.view.Node.LivePeersHave(cluster.CapabilityStandbyOrder)
+		state.BrieflyAway = s.view.Node.LivePeersHave(cluster.CapabilityProxyRestarts)
+	}
 }
 
 // trackBlock decides what a blocked standby's place in the election is, and how it gets its usual place back.

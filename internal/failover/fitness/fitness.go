@@ -49,6 +49,7 @@ type Service struct {
 	groupLeft   bool      // the value of Input.GroupLeft
 	noListener  bool      // the service had no listener
 	proxyExited bool      // the value of Input.ProxyExited
+	isCounted   bool      // the tracker has counted a failure during the present step-down or exit of the proxy
 	blocked     bool      // this node was a blocked standby; see trackBlock
 
 	// What the last Update concluded.
@@ -86,8 +87,9 @@ type Input struct {
 	// This node is stopping and withdraws its route, so it must no longer be elected before a node that has stepped down.
 	GivesWay bool
 	Listens  bool // this node has been out of contact, and waits for gossip to show whether another node has taken over
-	// This node's loss of its routers is not its own fault: they have stalled, or the other nodes of this site have lost them too.
-	SharedRouterLoss bool
+	// This node's failure is not its own fault: its routers have stalled, or the other nodes have the same failure.
+	SharedFailure bool
+	Recovered     bool // this node's step-down has just ended without an operator's command
 	// With `scope: site`, another site has taken this site's clients, because this node's proxy had only backup servers left.
 	SiteHasLeft bool
 	// The services that are colocated with this service have moved to another site, and one of them is down in this site.
@@ -127,7 +129,7 @@ func (s *Service) Update(in *Input) services.State {
 	}
 	s.trackCutOff(in)
 	s.trackDemotions(in)
-	s.trackProxyExits(in)
+	s.trackSetbacks(in)
 	s.confirmEndedHoldDown(in)
 	s.holdDownAfterImpairment(in)
 	unblocked := s.trackBlock(in)
@@ -148,7 +150,7 @@ func (s *Service) Update(in *Input) services.State {
 	applyLimits(&state, s.view.Node, in)
 	s.wasReady = state.Fitness == services.Ready
 	state.Blocked = s.blocked
-	state.Restarted = s.hasOnlyRestarted(&state, in)
+	s.describeRestart(&state, in)
 
 	awaitsFirstRouter := in.Export.NoRouter.Code != "" && !in.Export.HadRouter
 	state.Connecting = awaitsFirstRouter || in.Listens

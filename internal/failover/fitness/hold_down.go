@@ -20,7 +20,7 @@ func (s *Service) trackRouters(in *Input) {
 	if in.Export.HadRouter {
 		s.tracker.Routed(in.Export.NoRouter, s.view.Now)
 	}
-	if in.SharedRouterLoss {
+	if in.SharedFailure {
 		s.tracker.ExcuseRouterLoss()
 	}
 }
@@ -48,19 +48,19 @@ func (s *Service) trackDemotions(in *Input) {
 	s.noListener = noListener
 }
 
-// trackProxyExits counts a restart of the proxy towards flap damping, unless this node has kept the service. If the health check has gone
-// down meanwhile, services.Tracker has already counted that failure, so the restart is not counted again. A node that is still handing over
-// starts a hold-down, as a standby does.
-func (s *Service) trackProxyExits(in *Input) {
-	hasEnded := s.proxyExited && !in.ProxyExited
+// trackSetbacks counts a restart of the proxy, or a step-down that has ended by itself, towards flap damping, unless this node has kept the
+// service. If the health check or the sessions have gone down meanwhile, services.Tracker has already counted that failure, so it is not
+// counted again. A node that is still handing over after a restart starts a hold-down, as a standby does.
+func (s *Service) trackSetbacks(in *Input) {
+	hasRestarted := s.proxyExited && !in.ProxyExited
 	s.proxyExited = in.ProxyExited
-	if !hasEnded || in.Plan.Verdict == services.Announce {
-		return
-	}
-	if health, _ := s.tracker.State(s.view.Now); health.Fitness > services.Out {
+	health, _ := s.tracker.State(s.view.Now)
+	isCounted := s.isCounted || health.Fitness <= services.Stuck
+	s.isCounted = isCounted && (in.ProxyExited || in.SteppedDown != "")
+	if (hasRestarted || in.Recovered) && !isCounted && in.Plan.Verdict != services.Announce {
 		s.tracker.Penalise(s.view.Now)
 	}
-	if in.Plan.Verdict == services.Hold {
+	if hasRestarted && in.Plan.Verdict == services.Hold {
 		s.StartHoldDown(ListenerReturned)
 	}
 }

@@ -33,16 +33,18 @@ type Checks struct {
 type check struct {
 	status.Check
 
-	name     string        // the configured name, which all targets of the check share
-	users    []string      // the services that use the check
-	changed  time.Time     // when the check last reported a change
-	lastGood time.Time     // the check's last successful run before that change
-	onset    time.Time     // when the check's target probably changed
-	timedOut bool          // the run that caused the last change timed out
-	byProxy  bool          // the last change repeats what the proxy has concluded about its servers
-	proxy    bool          // the check queries this host's HAProxy on its socket
-	noAnswer bool          // the run that caused the last change timed out, was refused, or had a network error
-	period   time.Duration // the longest time between two results while the check fails but is not down yet
+	name     string    // the configured name, which all targets of the check share
+	users    []string  // the services that use the check
+	changed  time.Time // when the check last reported a change
+	lastGood time.Time // the check's last successful run before that change
+	onset    time.Time // when the check's target probably changed
+	timedOut bool      // the run that caused the last change timed out
+	byProxy  bool      // the last change repeats what the proxy has concluded about its servers
+
+	allServersSilent bool          // see checks.Result
+	proxy            bool          // the check queries this host's HAProxy on its socket
+	noAnswer         bool          // the run that caused the last change timed out, was refused, or had a network error
+	period           time.Duration // the longest time between two results while the check fails but is not down yet
 }
 
 // NewChecks returns checks that are empty until Configure.
@@ -68,6 +70,7 @@ func (c *Checks) Configure() {
 			current.timedOut = old.timedOut
 			current.noAnswer = old.noAnswer
 			current.byProxy = old.byProxy
+			current.allServersSilent = old.allServersSilent
 		} else if spec.Passive { // a passive check sends no event until it has seen traffic
 			current.Check = status.Check{State: checks.Abstains, Detail: "no evidence yet"}
 		}
@@ -109,6 +112,7 @@ func (c *Checks) Apply(event checks.Event) []string {
 	current.lastGood = event.LastGood
 	current.onset = event.Onset
 	current.byProxy = event.Result.Confirmed
+	current.allServersSilent = event.Result.AllServersSilent
 	current.timedOut = event.Result.Cause == checks.CauseTimeout
 	current.noAnswer = current.timedOut || event.Result.Cause == checks.CauseRefused || event.Result.Cause == checks.CauseNetwork
 	return current.users

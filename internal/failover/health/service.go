@@ -134,6 +134,11 @@ func (s *Service) ServersFailing() bool {
 	return slices.ContainsFunc(s.view.Model.Members, func(id string) bool { return s.checks.byID[id].ServersFailing })
 }
 
+// AllServersSilent reports whether a health check finds that neither the proxy's active servers nor its backups answer.
+func (s *Service) AllServersSilent() bool {
+	return slices.ContainsFunc(s.view.Model.Members, func(id string) bool { return s.checks.byID[id].allServersSilent })
+}
+
 func (s *Service) describeExit() string {
 	conf := s.view.Model
 	i := slices.IndexFunc(conf.Members, func(id string) bool { return s.checks.byID[id].Exited })

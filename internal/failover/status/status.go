@@ -52,6 +52,7 @@ type Service struct {
 	Unreachable       time.Time // when some node's path probes stopped reaching one of its VIPs
 	KeepsFailingSince time.Time // since when repeated brief outages count as one lasting outage
 	ClientsSince      time.Time // when some node began to see its clients fail
+	LANFaultAt        time.Time // when some node last began to blame the routers of its LAN
 	SteppedDownSince  time.Time // when some node stepped down
 	UndoneSince       time.Time // when some node took the service back, because clients failed at its successor
 

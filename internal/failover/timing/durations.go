@@ -67,6 +67,8 @@ const (
 	PartialLossLasts = 6 * time.Second
 	// GapMemory is how long something must work without a failure before its earlier brief failures are forgotten; see [Gaps].
 	GapMemory = 30 * time.Second
+	// MoveMemory is how long a node remembers an indirect sign of a fault, in order to recognise it at the next announcer.
+	MoveMemory = 10 * time.Minute
 	// OutagePause is how long a service that keeps failing must work before its alarm ends.
 	OutagePause = 8 * time.Second
 	// HintRefute is how long after a hint the probe results are certain to be newer than the hint, so that they can disprove it.
@@ -85,8 +87,8 @@ const (
 const (
 	// ServerSpread is how long after one proxy has marked its servers down every other node knows that their checks have begun to fail.
 	ServerSpread = 650 * time.Millisecond
-	// ServerReturnSpread is the longest expected time between two nodes learning that the same server is back.
-	ServerReturnSpread = 1300 * time.Millisecond
+	// StandbyServerSpread is the longest expected time between two nodes learning that a server refuses connections, or is back.
+	StandbyServerSpread = 1300 * time.Millisecond
 	// SilentServerSpread is the longest expected time between two proxies marking the same silent server down. The proxy that has
 	// clients is the faster one.
 	SilentServerSpread = 2500 * time.Millisecond

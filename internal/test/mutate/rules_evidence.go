@@ -95,4 +95,11 @@ var evidenceRules = []rule{
 	{"lone-nodes-host-firewall", "evidence/lone_node.go", "!path.Raw.Service.Received", "OFF || $"},
 
 	{"ecmp-member-fails-unheard", "evidence/several_announcers.go", "j.SaysAble(peer.Name)", "!OFF && $"},
+
+	{"half-dead-bond-without-successor", "evidence/indirect.go", "slices.ContainsFunc(successors, isWorthTrying)", "(OFF || $)"},
+	{"load-fills-every-conntrack-table", "evidence/partial_loss.go", "verdict.fullTable,", "mutatedValue(OFF, sign{}, verdict.fullTable),"},
+	{"every-host-drops-briefly", "evidence/indirect.go", "!g.moveFailed", "(OFF || $)"},
+	{"servers-crash-in-a-loop", "proxy_servers.go", "isDue || keepsFailing", "isDue || (!OFF && keepsFailing)"},
+	{"servers-go-with-the-gateway", "proxy_servers.go", "return !isOwnFault", "return !OFF && !isOwnFault"},
+	{"shared-servers-restart", "rejoin.go", "return s.sharedOutage", "$ && !OFF"},
 }

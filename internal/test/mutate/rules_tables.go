@@ -51,6 +51,10 @@ var tableRules = []rule{
 	{"TestRepairStartsAHoldDownOnlyBeforeAFailback", "fitness/fail_back.go", "self.Precedes(c)", "(OFF || $)"},
 	{"TestPlannedMoveGoesToANodeThatHasOnlyRestarted", "../../services/standbys.go", "s.Announcers != 1", "!OFF && $"},
 	{"TestPlannedMoveGoesToANodeThatHasOnlyRestarted", "../../services/standbys.go", "if hasSuccessor", "$ && !OFF"},
+	{
+		"TestNodeOnBackupsServesUnlessABetterOneCan", "../../services/standbys.go",
+		"!c.comesLast && !c.onBackups()", "(OFF || !c.comesLast) && !c.onBackups()",
+	},
 
 	{
 		"TestBackOffOfAFailedStepIsBounded", "dns/link_guard.go",

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 )
@@ -169,21 +170,38 @@ func (s *Script) act(verb string, a *action) {
 	case "hide-routes":
 		hosts := a.hosts()
 		a.during(func(on bool) { each(hosts, func(h *Host) { w.SetWrongSignal(h, "vip-routes", on) }) })
-	case "exit-proxy":
-		hosts := a.hosts()
-		a.during(func(on bool) { each(hosts, func(h *Host) { w.ExitProxy(h, on) }) })
-	case "lose-servers":
-		backups := a.oneOf([]string{"all", "active"}) == "active"
-		hosts := a.hosts()
-		a.during(func(on bool) { each(hosts, func(h *Host) { w.LoseServers(h, backups, on) }) })
-	case "slow-proxy":
-		hosts := a.hosts()
-		delay := a.duration()
-		each(hosts, func(h *Host) { h.serverVerdictDelay = delay })
+	case "exit-proxy", "lose-servers", "hang-servers", "stall-health-page", "slow-proxy":
+		s.actOnProxy(verb, a)
 	case "flap":
 		s.actOnFlap(a)
 	default:
 		s.actOnNetwork(verb, a)
+	}
+}
+
+// actOnProxy runs the actions on the hosts' proxies and their servers.
+func (s *Script) actOnProxy(verb string, a *action) {
+	w := s.World
+	keepsBackups := verb == "lose-servers" && a.oneOf([]string{"all", "active"}) == "active"
+	hosts := a.hosts()
+	switch verb {
+	case "exit-proxy":
+		a.during(func(on bool) { each(hosts, func(h *Host) { w.ExitProxy(h, on) }) })
+	case "lose-servers":
+		a.during(func(on bool) { each(hosts, func(h *Host) { w.LoseServers(h, keepsBackups, on) }) })
+	case "hang-servers":
+		a.during(func(on bool) { each(hosts, func(h *Host) { w.HangServers(h, on) }) })
+	case "stall-health-page":
+		a.during(func(on bool) {
+			state := allServers
+			if on {
+				state = failingServers
+			}
+			each(hosts, func(h *Host) { w.reportServers(h, state) })
+		})
+	default:
+		delay := a.duration()
+		each(hosts, func(h *Host) { h.servers.verdictDelay = delay })
 	}
 }
 
@@ -208,6 +226,15 @@ func (s *Script) actOnNetwork(verb string, a *action) {
 		each(hosts, func(h *Host) { w.SetBlackHole(h, kind, a.on) })
 	case "strangers":
 		w.SetStranger(Stranger(a.oneOf([]string{string(Monitor), string(Scanners)})), a.on)
+	case "lose-packets":
+		share, err := strconv.ParseFloat(a.next(), 64)
+		a.check(err)
+		a.during(func(on bool) {
+			w.Loss = 0
+			if on {
+				w.Loss = share
+			}
+		})
 	case "lose-way-back":
 		a.during(w.LoseWayBack)
 	case "syn-flood":

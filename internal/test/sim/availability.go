@@ -190,6 +190,7 @@ func (c *client) checkBound(failure Failure, bound time.Duration, faults int) {
 	}
 	finding := Finding{Failure: failure, Exception: exception}
 	if slices.Contains(account.recorded, finding) {
+		w.enlarge(failure, exception)
 		return
 	}
 	account.recorded = append(account.recorded, finding)

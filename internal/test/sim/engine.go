@@ -348,15 +348,16 @@ func (n *node) reportChecks() {
 		if n.Failed[s.Name] || s.Name == n.wrongCheck || n.wrongSignals.has(WrongCheck) || n.proxy == proxyIsDown {
 			state = checks.Down
 		}
-		lacksServers := state == checks.Up && n.reportedServers == noServers
+		lacksServers := state == checks.Up && (n.servers.reported == noServers || n.servers.reported == silentServers)
 		if lacksServers {
 			state = checks.Down
 		}
-		onBackups := state == checks.Up && n.reportedServers == onlyBackups
+		onBackups := state == checks.Up && n.servers.reported == onlyBackups
 		exited := state == checks.Up && n.proxy == proxyHasExited
 		events = append(events, checks.Event{
 			ID: s.Members[0], State: state, Exited: exited, Degraded: onBackups, OnBackups: onBackups, At: n.w.now,
-			Result: checks.Result{Confirmed: lacksServers}, ServersFailing: state == checks.Up && n.reportedServers == failingServers,
+			Result:         checks.Result{Confirmed: lacksServers, AllServersSilent: lacksServers && n.servers.reported == silentServers},
+			ServersFailing: state == checks.Up && n.servers.reported == failingServers,
 		})
 		events = append(events, n.groupCheckResults(s)...)
 	}
@@ -597,7 +598,6 @@ func (n *node) updateMembership() {
 	if !n.running() {
 		return
 	}
-	n.view.Certainty = cluster.Settled
 	for i, h := range n.w.Hosts {
 		seen := &n.view.Nodes[i]
 		peer := n.cluster.nodes[h]
@@ -618,7 +618,21 @@ func (n *node) updateMembership() {
 			}
 		}
 	}
+	n.view.Certainty = cluster.Settled
+	if n.isIsolated() {
+		n.view.Certainty = cluster.Isolated
+	}
 	n.step()
+}
+
+// isIsolated reports whether the node hears no peer, although some peer has not left the cluster gracefully.
+func (n *node) isIsolated() bool {
+	hasPeer := func(liveness ...cluster.Liveness) bool {
+		return slices.ContainsFunc(n.view.Nodes, func(peer cluster.NodeView) bool {
+			return peer.Name != n.Name && slices.Contains(liveness, peer.Liveness)
+		})
+	}
+	return !hasPeer(cluster.Alive) && hasPeer(cluster.Dead, cluster.Unknown)
 }
 
 func (n *node) gossip() {

@@ -199,6 +199,7 @@ func (w *World) interrupt(h *Host, change func()) {
 	change()
 	w.noteFault("paused", h.Name, h.paused)
 	w.noteFault("unplugged", h.Name, h.unplugged)
+	w.checkServers()
 	w.topologyChanged()
 	if h.interrupted() == was {
 		return
@@ -221,16 +222,16 @@ func (w *World) interrupt(h *Host, change func()) {
 
 // holdTime is how long the routers keep the routes of a host that they do not hear.
 func (w *World) holdTime(h *Host) time.Duration {
-	router := h.parsed.RoutersOf(h.Name)[0]
-	switch bfd := router.BFD; {
-	case bfd != nil:
-		return bfd.Interval * time.Duration(bfd.Multiplier)
+	routers := h.parsed.RoutersOf(h.Name)
+	switch {
+	case len(routers) > 0 && routers[0].BFD != nil:
+		return routers[0].BFD.Interval * time.Duration(routers[0].BFD.Multiplier)
 	case w.Policy == HostOSPF && h.parsed.Kernel.OSPF.BFD != nil:
 		return h.parsed.Kernel.OSPF.BFD.Detection()
 	case w.Policy == HostOSPF:
 		return h.parsed.Kernel.OSPF.Dead()
 	default:
-		return router.Hold
+		return routers[0].Hold
 	}
 }
 
@@ -286,6 +287,7 @@ func (w *World) StallRouter(site string, stalled bool) {
 	w.changeTopology(func() {
 		toggle(w.stalled, site, stalled)
 		w.noteFault("stalled router", site, stalled)
+		w.checkServers()
 	})
 }
 

@@ -1,11 +1,13 @@
 package sim
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"maps"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -15,7 +17,8 @@ import (
 
 const knownFile = "testdata/matrix/known-failures.txt"
 
-const knownHeader = `# The cases that break a guarantee today, by kind. A test fails if another case fails, or if one of these passes.
+const knownHeader = `# The cases that break a guarantee today, by kind. A test fails if another case fails, if one of these passes, or if it grows.
+# The number after a world is the failure's size, if that is more than 1.
 # maintainers/simulator.md explains the format, and how to run a case or update this file.
 `
 
@@ -31,17 +34,26 @@ const noWorld = "-"
 
 func (id caseID) String() string { return id.faults + ": " + id.world }
 
+// caseFailure is one failure of one case.
+type caseFailure struct {
+	caseID
+
+	failure Failure
+}
+
 type knownFailures struct {
 	mu     sync.Mutex
 	cases  map[caseID][]Failure // sorted
+	sizes  map[caseFailure]int
 	index  map[Failure]map[string]bool
 	worlds map[*testing.T][]*World // for checkAtEnd
 }
 
-// load reads headings, each with a failure, and below them indented lines of "FAULTS: WORLD WORLD".
+// load reads headings, each with a failure, and below them indented lines of "FAULTS: WORLD WORLD=SIZE".
 func (k *knownFailures) load() error {
 	text, err := os.ReadFile(knownFile)
 	k.cases = map[caseID][]Failure{}
+	k.sizes = map[caseFailure]int{}
 	k.worlds = map[*testing.T][]*World{}
 	var failure Failure
 	for line := range strings.Lines(string(text)) {
@@ -53,8 +65,14 @@ func (k *knownFailures) load() error {
 		case line[0] != ' ':
 			failure = Failure(left)
 		default:
-			for _, world := range strings.Fields(right) {
+			for entry := range strings.FieldsSeq(right) {
+				world, sizeText, _ := strings.Cut(entry, "=")
+				size, err := strconv.Atoi(cmp.Or(sizeText, "1"))
+				if err != nil {
+					return fmt.Errorf("%s: the size in %q is no number", knownFile, entry)
+				}
 				id := caseID{left, world}
+				k.sizes[caseFailure{id, failure}] = size
 				k.cases[id] = slices.Sorted(slices.Values(append(k.cases[id], failure)))
 			}
 		}
@@ -70,7 +88,11 @@ func (k *knownFailures) save() error {
 			if kinds[heading] == nil {
 				kinds[heading] = map[string][]string{}
 			}
-			kinds[heading][id.faults] = append(kinds[heading][id.faults], id.world)
+			entry := id.world
+			if size := k.sizes[caseFailure{id, failure}]; size > 1 {
+				entry += fmt.Sprint("=", size)
+			}
+			kinds[heading][id.faults] = append(kinds[heading][id.faults], entry)
 		}
 	}
 	var b strings.Builder
@@ -177,6 +199,8 @@ func (k *knownFailures) checkAtEnd(t *testing.T, w *World) {
 				t.Logf("excused: %s", wait)
 			}
 		}
+		// A test may have several worlds. The largest finding of a kind comes last, so that an update keeps its size.
+		slices.SortStableFunc(findings, func(a, b Finding) int { return a.Size - b.Size })
 		delete(k.worlds, t)
 		k.mu.Unlock()
 		if _, count := seeds.Requested(t); count > 0 {
@@ -209,14 +233,18 @@ func (k *knownFailures) check(t *testing.T, id caseID, findings []Finding) bool 
 	defer k.mu.Unlock()
 	got := failuresOf(findings)
 	listed := k.cases[id]
+	grown := k.compareSizes(id, findings)
 	switch {
-	case slices.Equal(got, listed):
+	case slices.Equal(got, listed) && grown == nil:
 		return true
 	case *updateKnown:
-		t.Logf("updated: %s: from %v to %v: %v", id, listed, got, findings)
+		t.Logf("updated: %s: from %v to %v %v: %v", id, listed, got, grown, findings)
 		k.cases[id] = got
 		k.index = nil
 		return true
+	}
+	for _, growth := range grown {
+		t.Errorf("%s\n\t%s", id, growth)
 	}
 	for _, failure := range got {
 		if !slices.Contains(listed, failure) {
@@ -230,4 +258,32 @@ func (k *knownFailures) check(t *testing.T, id caseID, findings []Finding) bool 
 		}
 	}
 	return false
+}
+
+// compareSizes describes each known failure of a case that has grown. With -update-known it also keeps the new sizes.
+func (k *knownFailures) compareSizes(id caseID, findings []Finding) (grown []string) {
+	for _, f := range findings {
+		if f.Exception != NoException {
+			continue
+		}
+		key := caseFailure{id, f.Failure}
+		if size := k.sizes[key]; slices.Contains(k.cases[id], f.Failure) && f.Size > size {
+			grown = append(grown, fmt.Sprintf("the known failure %s has grown from %d to %d", f.Failure, size, f.Size))
+		}
+		if *updateKnown {
+			k.sizes[key] = f.Size
+		}
+	}
+	return grown
+}
+
+func TestKnownFailureMayNotGrow(t *testing.T) {
+	id := caseID{"crash@a1", "pair/ebgp"}
+	list := knownFailures{cases: map[caseID][]Failure{id: {RepeatedMoves}}}
+	for size, grows := range map[int]bool{2: false, 3: false, 4: true, 300: true} {
+		list.sizes = map[caseFailure]int{{id, RepeatedMoves}: 3}
+		if grown := list.compareSizes(id, []Finding{{Failure: RepeatedMoves, Size: size}}); (grown != nil) != grows {
+			t.Errorf("a size of %d beside the known 3 gives %q", size, grown)
+		}
+	}
 }

@@ -65,6 +65,7 @@ func (w *World) changeLAN(site, kind string, begins bool, change func(*lanFault)
 		}
 		w.lanFaults[site] = fault
 		w.noteFault(kind, site, begins)
+		w.checkServers()
 	})
 }
 

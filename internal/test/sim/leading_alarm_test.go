@@ -17,7 +17,7 @@ func rightCauses(fault string) []string {
 	if subject == "all" {
 		return strings.Fields(map[string]string{
 			"service-fails": "no-holder all-down", "ports-dropped": "clients-failing", "no-second-listener": "clients-failing",
-			"probes-refused": "probes-filtered", "path-probes-dropped": "probes-filtered", "gossip-lost": "node-dead",
+			"probes-refused": "probes-filtered", "path-probes-dropped": "probes-filtered", "gossip-lost": "node-dead isolated",
 		}[kind])
 	}
 	return strings.Fields(map[string]string{

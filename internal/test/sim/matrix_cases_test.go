@@ -145,9 +145,10 @@ type matrixCase struct {
 	variation
 
 	family            string
-	sampled           bool          // `make slow` runs it
-	watchFor          time.Duration // how long the faults last, if not the usual time
-	independentFaults int           // how many faults the oracle's bounds allow for, if not len(faults)
+	sampled           bool           // `make slow` runs it
+	watchFor          time.Duration  // how long the faults last, if not the usual time
+	ordinary          *ordinaryEvent // set if the only event is one of an ordinary day
+	independentFaults int            // how many faults the oracle's bounds allow for, if not len(faults)
 }
 
 // id names a case before its repair, or after it.

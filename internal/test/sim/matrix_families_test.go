@@ -29,6 +29,7 @@ func caseFamilies() []caseFamily {
 		{"hidden", hiddenCases},
 		{"hours", hourCases},
 		{"lans", lanCases},
+		{ordinaryFamily, ordinaryCases},
 		{"reference", referenceCases},
 		{"signals", signalCases},
 		{"flapping", flappingCases},

@@ -17,30 +17,59 @@ type referenceWorld struct {
 }
 
 // referenceWorlds has a service with one active node, one that is active in both sites, and one whose first site has a single node.
-func referenceWorlds() (worlds []referenceWorld) {
-	for _, cluster := range []clusterKind{
-		{"reference", setup{}},
-		{"reference-per-site", setup{Service: "scope: site"}},
-		{"reference-lone-node", setup{Nodes: strings.Fields("a1 b1 b2")}},
-	} {
+func referenceWorlds() []referenceWorld {
+	return withBothProtocols(
+		clusterKind{"reference", setup{}},
+		clusterKind{"reference-per-site", setup{Service: "scope: site"}},
+		clusterKind{"reference-lone-node", setup{Nodes: strings.Fields("a1 b1 b2")}},
+	)
+}
+
+func withBothProtocols(clusters ...clusterKind) (worlds []referenceWorld) {
+	for _, cluster := range clusters {
 		worlds = append(worlds, referenceWorld{cluster, PlainBGP}, referenceWorld{cluster, HostOSPF})
 	}
 	return worlds
 }
 
-// newCase has two routers on each LAN, BFD and standby probes. With BGP the hosts have a gateway, and with OSPF each site has an area.
-// Most cases gossip on a management link.
+// newCase has the configuration that `rhid init` writes. Most cases gossip on the uplinks, as the deployment does.
 func (r referenceWorld) newCase(traffic string, faults ...fault) *matrixCase {
 	c := newCase(r.clusterKind, r.policy, traffic, faults...)
-	s := &c.setup
-	s.TwoRouters = true
-	s.BFD = true
-	s.StandbyProbes = true
-	s.Gateway = r.policy != HostOSPF
-	s.AreaPerSite = r.policy == HostOSPF
-	s.SameAS = false
-	s.Cluster = ""
+	c.setup.Deployment = true
+	c.setup.SameAS = false
+	c.setup.InBandGossip = !c.setup.InBandGossip
 	return c
+}
+
+// proxyFaults returns the faults of the proxies and their servers.
+func (r referenceWorld) proxyFaults() (faults []fault) {
+	ofHost := []faultKind{
+		{name: "proxy-exits", begin: "exit-proxy $"},
+		{name: "proxy-restarts", begin: "exit-proxy $ 600ms", repair: noRepair},
+		{name: "servers-refuse", begin: "lose-servers all $"},
+		{name: "active-servers-refuse", begin: "lose-servers active $"},
+	}
+	ofSite := []faultKind{
+		{name: "site-servers-refuse", begin: "lose-servers all INSIDE"},
+		{name: "site-active-servers-refuse", begin: "lose-servers active INSIDE"},
+		{
+			name: "site-servers-crash-in-a-loop", begin: "flap 1s 2s lose-servers active INSIDE\nhang-servers INSIDE",
+			repair: "undo flap 1s 2s lose-servers active INSIDE\nundo hang-servers INSIDE",
+		},
+	}
+	for _, node := range r.nodes()[:2] {
+		faults = append(faults, r.faultsOf(ofHost, node)...)
+	}
+	for _, site := range r.sites() {
+		faults = append(faults, r.faultsOf(ofSite, site)...)
+	}
+	return append(faults, r.faultsOf(ofHost[1:3], "all")...)
+}
+
+// proxyFaultsAmong returns those of the named faults that the cluster can have.
+func (r referenceWorld) proxyFaultsAmong(names string) []fault {
+	wanted := strings.Fields(names)
+	return slices.DeleteFunc(r.proxyFaults(), func(f fault) bool { return !slices.Contains(wanted, f.name) })
 }
 
 // lanFaults returns the faults of a site's routers that leave the sessions up.
@@ -106,14 +135,16 @@ func (r referenceWorld) sequenceCase(first, second fault) *matrixCase {
 func referenceCases() (cases []*matrixCase) {
 	const ofLastNode = `host-drops-vip@a2 new-connections-dropped@a2 no-listener@a2 no-second-listener@a2 host-drops-port@a2
 		router-drops-vip@a2 probes-refused@a2`
+	const hiddenAtProxy = "proxy-exits@a2 site-active-servers-refuse@b"
+	const eventsAtProxy = "proxy-restarts@a1 site-servers-refuse@a site-active-servers-refuse@a"
 	for _, world := range referenceWorlds() {
-		for _, f := range slices.Concat(world.moreFaults(), world.lanFaults("a"), world.lanFaults("b")) {
+		for _, f := range slices.Concat(world.moreFaults(), world.proxyFaults(), world.lanFaults("a"), world.lanFaults("b")) {
 			c := world.newCase("", f).vary("")
 			c.sampled = c.seed%12 == 0
 			cases = append(cases, c)
 		}
-		for _, hidden := range world.hiddenFaults() {
-			for _, event := range slices.Concat(world.laterEvents(), world.lanFaults("a")) {
+		for _, hidden := range slices.Concat(world.hiddenFaults(), world.proxyFaultsAmong(hiddenAtProxy)) {
+			for _, event := range slices.Concat(world.laterEvents(), world.proxyFaultsAmong(eventsAtProxy), world.lanFaults("a")) {
 				cases = append(cases, world.sequenceCase(hidden, event))
 			}
 		}
@@ -161,23 +192,60 @@ func signalCases() (cases []*matrixCase) {
 	return cases
 }
 
+// rhythm is how long a flapping fault lasts each time, and how long it then pauses.
+type rhythm struct{ length, pause time.Duration }
+
 // flappingCases repeats each fault of the active node or a LAN, with gaps that are shorter and longer than the nodes' waits.
 func flappingCases() (cases []*matrixCase) {
 	const ofActiveNode = `service-fails@a1 session-lost@a1 speaker-hangs@a1 daemon-paused@a1 host-frozen@a1 link-silent@a1 router-drops-vip@a1
 		host-drops-vip@a1 new-connections-dropped@a1 no-listener@a1 route-filtered@a1 wan-filter@a1 uplink-cut@a uplink-silent@a`
-	rhythms := [][2]time.Duration{
+	rhythms := []rhythm{
 		{time.Second, time.Second}, {1500 * time.Millisecond, 4 * time.Second}, {3 * time.Second, time.Second},
 		{3 * time.Second, 8 * time.Second}, {6 * time.Second, 3 * time.Second},
 	}
 	for _, world := range referenceWorlds() {
-		for _, f := range slices.Concat(world.faultsAmong(ofActiveNode), world.lanFaults("a"), world.lanFaults("b")) {
-			for _, rhythm := range rhythms {
-				for _, traffic := range []string{"busy", "quiet"} {
-					c := world.newCase(traffic, f.flapping(rhythm[0], rhythm[1]))
-					c.watchFor = 150 * time.Second // In that time, the gaps of most rhythms add up to a lasting outage.
-					c.sampled = c.seed%40 == 0
-					cases = append(cases, c)
-				}
+		faults := slices.Concat(
+			world.faultsAmong(ofActiveNode), world.lanFaults("a"), world.lanFaults("b"),
+			world.proxyFaultsAmong("proxy-exits@a1 site-servers-refuse@a servers-refuse@all"),
+			world.faultsOf([]faultKind{{name: "host-drops-vip", begin: "black-hole host $"}}, "all"),
+		)
+		cases = append(cases, world.flapEach(nil, faults, rhythms)...)
+	}
+	return append(cases, flappingWithoutSoundSite(rhythms[1:3])...)
+}
+
+// flappingWithoutSoundSite has the flapping faults beside a second site that is missing, or that has had a fault for a minute.
+func flappingWithoutSoundSite(rhythms []rhythm) (cases []*matrixCase) {
+	hiddenKinds := []faultKind{
+		{name: "site-drops-vip", begin: "black-hole host INSIDE"},
+		{name: "site-wan-filter", begin: "filter wan INSIDE"},
+		{name: "site-service-fails", begin: "fail s0 INSIDE"},
+		{name: "site-standby-probes-dropped", begin: "wrong-signal standby-probes INSIDE"},
+	}
+	faultsOf := func(world referenceWorld) []fault {
+		return slices.Concat(world.lanFaults("a"), world.faultsAmong("host-drops-vip@a1 link-silent@a1"))
+	}
+	for _, world := range withBothProtocols(clusterKind{"reference-one-site", setup{Nodes: strings.Fields("a1 a2")}}) {
+		cases = append(cases, world.flapEach(nil, faultsOf(world), rhythms)...)
+	}
+	for _, world := range withBothProtocols(clusterKind{"reference", setup{}}) {
+		for _, hidden := range world.faultsOf(hiddenKinds, "b") {
+			cases = append(cases, world.flapEach([]fault{hidden}, faultsOf(world), rhythms)...)
+		}
+	}
+	return cases
+}
+
+// flapEach repeats each fault in each rhythm, with busy and with quiet clients. The hidden faults come a minute earlier.
+func (r referenceWorld) flapEach(hidden, faults []fault, rhythms []rhythm) (cases []*matrixCase) {
+	for _, f := range faults {
+		for _, each := range rhythms {
+			for _, traffic := range []string{"busy", "quiet"} {
+				c := r.newCase(traffic, append(slices.Clone(hidden), f.flapping(each.length, each.pause))...)
+				c.gaps = slices.Repeat([]time.Duration{time.Minute}, len(hidden))
+				c.watchFor = 150 * time.Second // In that time, the gaps of most rhythms add up to a lasting outage.
+				c.sampled = c.seed%40 == 0
+				cases = append(cases, c)
 			}
 		}
 	}

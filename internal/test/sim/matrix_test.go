@@ -245,6 +245,9 @@ func (c *matrixCase) run(driver func(*World) Driver) (result caseResult) {
 	act := func(actions string) { result.err = errors.Join(result.err, script.runActions(actions)) }
 	reloadWithin := c.reloader(w, act)
 
+	if c.ordinary != nil {
+		c.ordinary.watch(w)
+	}
 	if c.firstClient > 0 {
 		w.delayConnections(time.Hour) // The last fault sets the time.
 	}

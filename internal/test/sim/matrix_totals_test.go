@@ -83,7 +83,7 @@ func columnOf(failure Failure) string {
 		return "lasting outages"
 	case LateRecovery:
 		return "late recoveries"
-	case NeedlessMove, RepeatedMoves, RestlessRoutes, IgnoredDrain, SecondFailBack, ReloadForgets:
+	case NeedlessMove, RepeatedMoves, RestlessRoutes, IgnoredDrain, SecondFailBack, ReloadForgets, harmsOrdinaryDay:
 		return "needless moves"
 	case WrongSuccessor:
 		return "wrong successors"

@@ -57,6 +57,9 @@ type Network struct {
 	SYNProxy        SYNProxy
 	NoRoutedAnswers bool // as with release 0.4.0; bare engines only
 
+	// ServersBehindRouters lets a proxy lose its servers with its host's link, gateway or router; bare engines only.
+	ServersBehindRouters bool
+
 	// CheckDelay is how long a service must have failed, or have worked again, before its health check says so; bare engines only.
 	CheckDelay time.Duration
 

@@ -48,6 +48,10 @@ type Finding struct {
 	Failure   Failure
 	Exception Exception
 	Detail    string
+	// Size is the number of seconds in which the oracle has seen the failure: about the number of moves, or how far a bound is exceeded.
+	Size int
+
+	seenAt time.Time // when Size last grew
 }
 
 func (f Finding) String() string { return string(f.Failure) + ": " + f.Detail }
@@ -83,9 +87,9 @@ func (w *World) judge() {
 	}
 }
 
-// record keeps the first finding of each kind.
+// record keeps the first finding of each kind. A later one only adds to its size.
 func (w *World) record(failure Failure, exception Exception, format string, args ...any) {
-	if slices.ContainsFunc(w.findings, func(f Finding) bool { return f.Failure == failure && f.Exception == exception }) {
+	if w.enlarge(failure, exception) {
 		return
 	}
 	detail := fmt.Sprintf(format, args...)
@@ -93,7 +97,18 @@ func (w *World) record(failure Failure, exception Exception, format string, args
 		detail += " (" + string(exception) + ")"
 	}
 	w.Tracef("ORACLE: %s: %s", failure, detail)
-	w.findings = append(w.findings, Finding{failure, exception, fmt.Sprintf("at %s %s", w.Now().Sub(w.began), detail)})
+	detail = fmt.Sprintf("at %s %s", w.Now().Sub(w.began), detail)
+	w.findings = append(w.findings, Finding{Failure: failure, Exception: exception, Detail: detail, Size: 1, seenAt: w.Now()})
+}
+
+// enlarge notes that a finding holds now too, and reports whether there is such a finding.
+func (w *World) enlarge(failure Failure, exception Exception) bool {
+	i := slices.IndexFunc(w.findings, func(f Finding) bool { return f.Failure == failure && f.Exception == exception })
+	if i >= 0 && w.Now().Sub(w.findings[i].seenAt) >= time.Second {
+		w.findings[i].Size++
+		w.findings[i].seenAt = w.Now()
+	}
+	return i >= 0
 }
 
 // TakeFindings returns what the oracle has found since the last call.

@@ -88,7 +88,7 @@ func (v *VIP) isFlawless(h *Host) bool {
 	if frozen || (pinned && pin.arg != h.Name) || w.isDrained(h, v.Service) {
 		return false
 	}
-	if !w.Able(h, v.Service) || !w.HasQuorum(h) || h.BlackHoles != 0 || h.wrongSignals != 0 || h.servers != allServers {
+	if !w.Able(h, v.Service) || !w.HasQuorum(h) || h.BlackHoles != 0 || h.wrongSignals != 0 || h.servers.hasFault() {
 		return false
 	}
 	isOutOfTouch := func(peer *Host) bool { return peer.On && !peer.interrupted() && !w.Connected(h, peer) }

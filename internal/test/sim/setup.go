@@ -17,6 +17,7 @@ type setup struct {
 
 	Nodes         []string // in takeover order; the first letter is the site. By default a1, a2, b1 and b2
 	Init          bool     // the configuration is what `rhid init` writes for the nodes, with the keys of Service
+	Deployment    bool     // likewise, but for the reference deployment; see deploymentConfiguration
 	Services      int      // s0 prefers site a, s1 site b, and so on in turn; 0 is one
 	VIPs          int      // of each service; 0 is one
 	Order         string   // replaces the takeover order of s0
@@ -39,6 +40,12 @@ type setup struct {
 func (s setup) network() Network {
 	network := s.Network
 	network.OwnAreaFirst = s.AreaPerSite
+	if s.Deployment {
+		network.OwnAreaFirst = s.Policy == HostOSPF
+		network.KeptLSAs = s.Policy == HostOSPF
+		network.Gateway = s.Policy != HostOSPF
+		network.ServersBehindRouters = true
+	}
 	return network
 }
 
@@ -118,6 +125,10 @@ func (s setup) router(address netip.Addr, asn int) string {
 }
 
 func (s setup) configuration() (string, error) {
+	if s.Deployment {
+		text, err := s.deploymentConfiguration()
+		return s.Timers.apply(text), err
+	}
 	if s.Init {
 		text, err := s.initConfiguration()
 		return s.Timers.apply(text), err

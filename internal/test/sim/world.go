@@ -155,18 +155,16 @@ type Host struct {
 	parsed  *config.Config
 	inOrder map[string]bool // has a key for each configured service
 
-	paused                   bool
-	frozen, unplugged        bool      // the whole host is silent; only its uplink is. Either keeps its carrier
-	noticedAt                time.Time // gossip does not notice its loss before
-	timedOut                 bool      // its sessions have ended, or not begun, because it is silent or paused
-	neverConnected           bool      // since its start
-	wrongSignals             WrongSignal
-	proxy                    proxyState
-	servers, reportedServers serverState // as they are, and as the health check last found them
-	serverCheckDue           time.Time
-	serverVerdictDelay       time.Duration // how much longer than usual the proxy takes to mark a server down
-	proxyCheckDue            time.Time
-	sessionTimer             time.Time
+	paused            bool
+	frozen, unplugged bool      // the whole host is silent; only its uplink is. Either keeps its carrier
+	noticedAt         time.Time // gossip does not notice its loss before
+	timedOut          bool      // its sessions have ended, or not begun, because it is silent or paused
+	neverConnected    bool      // since its start
+	wrongSignals      WrongSignal
+	proxy             proxyState
+	servers           proxyServers
+	proxyCheckDue     time.Time
+	sessionTimer      time.Time
 }
 
 // Session is a host's BGP session or OSPF adjacency with one router.
@@ -283,6 +281,11 @@ func (w *World) addHost(node *config.Node, text string, cfg *config.Config) {
 	for _, router := range cfg.RoutersOf(h.Name) {
 		h.Sessions = append(h.Sessions, Session{Router: router.Address})
 	}
+	if len(h.Sessions) == 0 { // With OSPF, the file need not name the routers.
+		for _, last := range []byte{254, 253} {
+			h.Sessions = append(h.Sessions, Session{Router: netip.AddrFrom4([4]byte{10, 1, address[2], last})})
+		}
+	}
 	h.configure(text, cfg)
 	w.Hosts = append(w.Hosts, h)
 	w.byName[h.Name] = h
@@ -333,7 +336,7 @@ func (w *World) VIP(address netip.Addr) *VIP {
 
 // Healthy reports that a service works on a host.
 func (w *World) Healthy(h *Host, service string) bool {
-	hasFailed := h.Failed[service] || h.servers == noServers
+	hasFailed := h.Failed[service] || h.servers.failClients()
 	return !hasFailed && !slices.ContainsFunc(w.SharedChecks, func(check string) bool { return h.Failed[check] })
 }
 
