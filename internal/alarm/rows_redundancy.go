@@ -481,6 +481,23 @@ func redundancyRows() []Row {
 			Links: []string{"how-to/groups.md#shift-a-share-of-traffic"},
 		},
 		{
+			Code: "line-unstable", Severity: Warning, Scope: ClusterWide, Headline: Healthy, FromDrift: false,
+			Follows: nil,
+			Grade:   GradeProblem, Command: readRunbook,
+			English: Text{
+				Title: "The line between two sites keeps going silent",
+				Meaning: "All nodes of another site have gone silent together for a moment, three times or more. A gap of up to a second " +
+					"moves nothing. The alarm ends 30 s after the last gap.",
+				Advice: "Have the network team check the line, and the routers at its ends.",
+			},
+			Chinese: Text{
+				Title:   "站点间线路反复中断",
+				Meaning: "另一站点的所有节点同时短暂失联，已达三次或以上。不超过一秒的中断不会引起切换。最后一次中断 30 秒后告警结束。",
+				Advice:  "请网络团队检查该线路及其两端的路由器。",
+			},
+			Links: []string{"getting-started/failures.md#the-line-between-the-sites-goes-silent"},
+		},
+		{
 			Code: "node-dead", Severity: Warning, Scope: ClusterWide, Headline: Healthy, FromDrift: false,
 			Follows: nil,
 			Grade:   GradeProblem, Command: reachNode,

@@ -206,6 +206,7 @@ func (ev ClusterObserved) apply(e *Engine) {
 	old := e.node.Cluster
 	current := &ev.View
 	e.node.Cluster = ev.View
+	e.network.TrackLines()
 	drifted := slices.ContainsFunc(current.Problems, func(p cluster.Problem) bool { return p.Code == cluster.ProblemDigest })
 	e.node.TrackSince(&e.driftSince, drifted)
 	overridesChanged := !slices.EqualFunc(old.Intents, current.Intents, override.Same)

@@ -96,8 +96,8 @@ func (s *service) applyCommands() override.Requests {
 	if asked.Withdrawal {
 		s.requests.Withdrawal = s.view.Now
 	}
-	// A hold-down follows the forgotten losses, and the next evaluation ends it.
-	wasUnsteady := asked.Failback && s.evidence.ForgetServerLosses()
+	// A hold-down follows a forgotten series, and the next evaluation ends it.
+	wasUnsteady := asked.Failback && s.evidence.ForgetSeries()
 	if s.awaitsEarlierFailback(asked.Failback) || wasUnsteady {
 		asked.Failback = false
 	}
@@ -125,7 +125,7 @@ func (s *service) updateFitness(network evidence.Summary, shared *surroundings) 
 		Term:              s.term.Number(),
 		TookOverFrom:      s.takeover.From,
 		Plan:              s.plan,
-		Demotion:          cmp.Or(s.health.Demotion(), backups),
+		Demotion:          cmp.Or(s.health.Demotion(), backups, s.yieldsForRoute()),
 		SiteHasLeft:       s.awaitsFailbackOfSite(),
 		Overload:          shared.overload,
 		Export:            s.export.Obstacles(s.act),

@@ -23,6 +23,7 @@ func (e *Engine) Status(buffer []status.Service) status.Node {
 		Checks: e.checks.Status(), Links: maps.Clone(e.checks.Links()), Overload: e.checks.Overload(), Overruled: e.exports.Overruled(),
 		WatchFault: e.watchFault, Services: slices.Grow(buffer[:0], len(e.ordered))[:len(e.ordered)],
 	}
+	n.Lines = e.unstableLines()
 	if e.shutdown.phase == Running && !e.ready {
 		n.Phase = "starting"
 	}

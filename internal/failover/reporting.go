@@ -3,6 +3,8 @@ package failover
 import (
 	"fmt"
 	"log/slog"
+	"maps"
+	"slices"
 	"time"
 
 	"rhid/cluster"
@@ -28,7 +30,7 @@ func (e *Engine) trackAlarms(s *service) {
 	s.alarms.RecordProbes(&s.view, alarms.Probes{
 		Paths:       s.evidence.OwnPaths,
 		Unexplained: !s.view.Remote && s.evidence.HasUnexplainedLoss(),
-		OwnFault:    s.contact.absence.ongoing || s.servesClients(),
+		OwnFault:    s.contact.absence.ongoing || s.servesClients() || s.evidence.HadLineGap(),
 		Returning:   s.returnsUnheard(),
 	})
 	s.gateway.Record(&s.view, s.view.Model.Conf.Scope == "site" && s.evidence.LacksGateway(), s.servesClients())
@@ -116,8 +118,12 @@ func (s *service) status(drills *drill.Runner) status.Service {
 		Changed: s.alarms.Changed, GroupSplit: s.alarms.GroupSplit, Short: s.alarms.Short, Redundancy: s.alarms.Redundancy,
 	}
 	out.KeepsFailingSince = s.evidence.KeepsFailingSince
-	if s.servers.yields && out.Degraded.IsZero() {
+	switch {
+	case !out.Degraded.IsZero():
+	case s.servers.yields:
 		out.Degraded, out.Outcome.Detail = s.servers.unsteadySince, unsteadyServers
+	case !s.routeUnsteadySince.IsZero():
+		out.Degraded, out.Outcome.Detail = s.routeUnsteadySince, unsteadyRoute
 	}
 	out.SteppedDownSince = s.alarms.SteppedDownSince
 	out.UndoneSince = s.alarms.UndoneSince
@@ -131,4 +137,15 @@ func (s *service) status(drills *drill.Runner) status.Service {
 	out.StillNeededSince = s.alarms.StillNeededSince
 	out.Connections, out.Chain = s.retention.Status()
 	return out
+}
+
+// unstableLines returns the lines whose latest series has had three gaps.
+func (e *Engine) unstableLines() (lines []status.Line) {
+	const gaps = 3
+	for _, site := range slices.Sorted(maps.Keys(e.network.Lines)) {
+		if line := e.network.Lines[site]; line.Gaps >= gaps {
+			lines = append(lines, status.Line{Site: site, Since: line.FirstAt, Until: line.ReturnedAt.Add(timing.GapMemory)})
+		}
+	}
+	return lines
 }

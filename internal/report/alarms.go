@@ -46,7 +46,7 @@ func (s *Snapshot) Raised() []control.Alarm {
 	out = s.addFullServers(out)
 	return slices.Concat(out, s.refusalAlarms(out), s.neighbourAlarms(), s.foreignRouteAlarms(), s.hostAlarms(), s.Alarms, s.dnsAlarms(),
 		s.linkAlarms(), s.degradedAlarms(), blindAlarm(s.Checks), s.clusterAlarms(), s.driftAlarms(), s.forwardingAlarms(), s.groupAlarms(),
-		s.neverReachedAlarms(), s.fullLinkAlarms(), s.stallAlarms())
+		s.neverReachedAlarms(), s.fullLinkAlarms(), s.stallAlarms(), s.lineAlarms())
 }
 
 // alarmAt returns an alarm about one node's part in a service.
@@ -226,7 +226,7 @@ func (s *Snapshot) clusterAlarms() []control.Alarm {
 	}
 	var out []control.Alarm
 	for i := range s.View.Nodes {
-		if n := &s.View.Nodes[i]; n.Liveness == cluster.Dead {
+		if n := &s.View.Nodes[i]; n.Liveness == cluster.Dead && !s.mayBeLineGap(n) {
 			out = append(out, s.deadNodeAlarm(n))
 		}
 	}

@@ -75,3 +75,23 @@ func (s *Snapshot) serviceOf(a *control.Alarm) *Service {
 	}
 	return nil
 }
+
+// mayBeLineGap reports whether a node of another site has been silent for less than loss_time. The nodes of its own site report it at once.
+func (s *Snapshot) mayBeLineGap(n *cluster.NodeView) bool {
+	return n.Site != s.Model.Self.Site && s.Now.Sub(n.Since) < s.Model.Config.Cluster.LossTime
+}
+
+// lineAlarms returns an alarm for each line to another site that keeps going silent.
+func (s *Snapshot) lineAlarms() (alarms []control.Alarm) {
+	own := s.Model.Self.Site
+	for _, line := range s.Lines {
+		if s.Now.Before(line.Until) {
+			first, second := min(own, line.Site), max(own, line.Site) // Both ends raise the same alarm.
+			alarms = append(alarms, control.Alarm{
+				Code: control.AlarmLineUnstable, What: first + "/" + second, Since: line.Since,
+				Detail: "the line between the sites " + first + " and " + second + " keeps going silent for a moment",
+			})
+		}
+	}
+	return alarms
+}

@@ -54,6 +54,7 @@ type Snapshot struct {
 	Alarms               []control.Alarm  // raised by other components
 	PeerAlarms           []control.Alarm  // that only another node can detect; each has its Node
 	DriftSince           time.Time        // when a peer's configuration began to differ
+	Lines                []status.Line    // to other sites
 	Forwarding           Forwarding
 	DNS                  DNS
 	Latency              *latency.Status // nil unless a name prefers latency
@@ -87,6 +88,7 @@ func (s *Snapshot) SetEngine(n status.Node) {
 	s.Overruled = n.Overruled
 	s.DriftSince = n.DriftSince
 	s.WatchFault = n.WatchFault
+	s.Lines = n.Lines
 	if len(n.Model.Nodes) == 1 {
 		s.View = n.Alone
 	}

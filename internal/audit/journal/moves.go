@@ -127,6 +127,11 @@ func (l *ledger) faultBehind(move Move, r *Record) (fault cause, found bool) {
 		if i := slices.IndexFunc(near, func(c cause) bool { return c.node == move.From }); i >= 0 && takeover.After(announced) {
 			return near[i], true
 		}
+		// The successor has never withdrawn, so this move undoes a takeover from a node that seemed to have failed.
+		near = causesBetween(faults, announced.Add(-causeDelay), announced.Add(causeDelay))
+		if i := slices.IndexFunc(near, func(c cause) bool { return c.node == successor }); i >= 0 && takeover.Before(announced) {
+			return cause{at: move.Time, text: withDetail("the end of a takeover", near[i].text)}, true
+		}
 	}
 	for _, c := range causesBetween(faults, move.Time.Add(-time.Second), r.Time) {
 		if c.node == move.From && !c.isHearsay() {

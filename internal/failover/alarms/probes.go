@@ -16,7 +16,8 @@ import (
 type Probes struct {
 	Paths       iter.Seq[cluster.Path]
 	Unexplained bool // some probes are lost, and so far nothing shows that the loss is harmless
-	// OwnFault is true if the loss concerns only this node's probes: this node is out of contact, or it sees that its clients are served.
+	// OwnFault is true if the loss concerns only this node's probes: this node is out of contact, it sees that its clients are served, or
+	// the line between the sites has had a gap.
 	OwnFault bool
 	// Returning is true if this node has only just regained contact, so that the loss may still be a result of the lost contact.
 	Returning bool

@@ -155,6 +155,9 @@ func (s *Service) TrackFailover(v *view.Service, plan *services.Decision, tentat
 		if at < 0 || c.Chosen || tentative {
 			continue
 		}
+		if best >= 0 && all[best].Node == v.Node.Self() && s.mayOnlyBeUnheard(v, c) {
+			continue
+		}
 		// The node was active, and is no longer elected.
 		planned := s.failedSince[c.Node].IsZero() && !isImpaired(c) && !isReplica(v, plan, c)
 		if planned || bestAnnounces {
@@ -164,6 +167,12 @@ func (s *Service) TrackFailover(v *view.Service, plan *services.Decision, tentat
 			recordFailover(v, plan, c, drilled(v.Name, c))
 		}
 	}
+}
+
+// mayOnlyBeUnheard reports whether a node has been silent for less than witness_hold, and this node's route has not changed since.
+func (s *Service) mayOnlyBeUnheard(v *view.Service, c *services.Candidate) bool {
+	silentSince := s.failedSince[c.Node]
+	return !c.Alive && s.Changed.Before(silentSince) && v.Within(silentSince, v.Node.Config().Cluster.WitnessHold)
 }
 
 // isActive reports whether a candidate is elected and announces, and its route is expected to work.

@@ -28,11 +28,12 @@ const (
 // keepsRecurring decides whether a loss is confirmed although it has lasted for less than loss_time.
 //
 // The loss is confirmed if the earlier losses that were shorter than loss_time add up to seven times loss_time (14 s). That sum is cleared
-// after GapMemory (30 s) without a loss, or when a standby finds that its own link is the cause.
+// after GapMemory (30 s) without a loss, or when a standby finds that its own link is the cause. A gap of up to a second on the line
+// between the sites is not added, because TCP bridges it.
 //
 // Without this rule, a fault that occurs for one second in every two would never move the service, or page anybody.
 //
-// Scripts: brief-losses-add-up, brief-losses-of-probes-move-nothing.
+// Scripts: brief-losses-add-up, brief-losses-of-probes-move-nothing, line-keeps-going-silent.
 func (j judge) keepsRecurring(vip netip.Prefix) bool {
 	verdict := j.lossVerdicts[vip]
 	path := j.path(vip)
@@ -41,6 +42,9 @@ func (j judge) keepsRecurring(vip netip.Prefix) bool {
 	isLostWithGossip := path.EverAnswered && path.RouteLost() && j.view.HasUnheardCandidate() && !j.net.OwnProbesDropped(vip)
 	isLost := verdict.credible || isLostWithGossip
 	gaps := &verdict.briefLosses
+	if j.wasLineGap(vip) {
+		gaps.Ignore()
+	}
 	gaps.Track(&j.view.Clock, isLost, timing.GapScale{Unnoticed: timing.LossNoticedAtRest, Longest: j.lossTime()})
 	// A confirmed loss is not added, because the nodes act on it anyway, and one node's attempt must not make the next attempt start sooner.
 	if verdict.confirmed || path.RouteLossConfirmed() {
@@ -55,6 +59,25 @@ func (j judge) keepsRecurring(vip netip.Prefix) bool {
 	}
 	return isLost && gaps.Reach(&j.view.Clock, briefLosses*j.lossTime())
 }
+
+// wasLineGap reports whether the latest loss of a VIP's probes has ended within a second, and has come with a silence of the whole other
+// site that answers them. The briefest losses end before that silence is known, so they all count if the route there is not new.
+func (s *Service) wasLineGap(vip netip.Prefix) bool {
+	path := s.path(vip)
+	if path == nil || path.IsLost() || s.view.Now.Sub(path.LostAt) > timing.LineGap {
+		return false
+	}
+	return slices.ContainsFunc(path.LastReached, func(node string) bool {
+		if !s.view.Node.IsRemote(node) {
+			return false
+		}
+		isTooBrief := s.view.Now.Sub(path.LostAt) < timing.LossConfirm && s.view.Now.Sub(s.facts.Peer(node).ExportedSince) > s.stallTime()
+		return isTooBrief || s.net.Lines[s.view.Node.SiteOf(node)].WasSilentAfter(path.LostAt)
+	})
+}
+
+// HadLineGap reports whether a loss of this node's probes has just ended that was a gap of the line between the sites.
+func (s *Service) HadLineGap() bool { return slices.ContainsFunc(s.view.VIPs(), s.wasLineGap) }
 
 // mayMoveForRecurrence applies mayMoveFor to a loss that recurs. No move helps while this LAN's routers keep failing; LANKeepsFailing
 // decides then.
@@ -95,13 +118,11 @@ func (s *Service) hasFrequentLosses() bool {
 // Script: flapping-without-another-site-pages.
 func (s *Service) trackRepeatedOutages() {
 	hasFailingClients := func(node string) bool { return len(cluster.FailingPorts(s.view.Reported(node).Clients)) > 0 }
-	isLostWithGossip := func(vip netip.Prefix) bool { return s.lossVerdicts[vip].recurs && !s.lossVerdicts[vip].credible }
 	isEndured := func(vip netip.Prefix) bool {
 		return s.lossVerdicts[vip].isEndured && s.path(vip).RouteLost() && !s.peerServesClients(vip) && !s.sitePeerReaches(vip)
 	}
 	endures := s.enduresLANGap || s.servers.isEndured || slices.ContainsFunc(s.view.VIPs(), isEndured)
-	isOut := endures || !s.UnreachableSince.IsZero() || slices.ContainsFunc(s.view.Exporters(), hasFailingClients) ||
-		slices.ContainsFunc(s.view.VIPs(), isLostWithGossip)
+	isOut := endures || !s.UnreachableSince.IsZero() || slices.ContainsFunc(s.view.Exporters(), hasFailingClients)
 	s.outages.Track(&s.view.Clock, isOut, timing.GapScale{Unnoticed: s.lossTime(), Longest: s.stallTime()})
 	if isOut && s.outages.Reach(&s.view.Clock, repeatedOutages*s.lossTime()) && s.KeepsFailingSince.IsZero() {
 		s.KeepsFailingSince = s.view.Now
@@ -189,4 +210,18 @@ func (s *Service) otherSites() (states []cluster.ServiceState) {
 		}
 	}
 	return states
+}
+
+// ForgetSeries takes an operator's word that the servers and the route are steady again. It reports whether this node had given way for
+// them. Servers that are lost now are not forgotten.
+func (s *Service) ForgetSeries() (gaveWay bool) {
+	if s.diversions.count >= diversionLimit {
+		s.diversions = diversions{}
+		gaveWay = true
+	}
+	if s.servers.givesWay && !s.servers.lasts {
+		s.servers = serverLosses{}
+		gaveWay = true
+	}
+	return gaveWay
 }

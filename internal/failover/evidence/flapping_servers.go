@@ -75,13 +75,3 @@ func (s *Service) ServersKeepFailing(isLost, awaitsPeer bool) bool {
 
 // HasServerLosses reports whether the proxy has lost its active servers within GapMemory.
 func (s *Service) HasServerLosses() bool { return s.servers.count > 0 }
-
-// ForgetServerLosses takes an operator's word that the servers are steady again, unless they are lost now. It reports whether this node had
-// given way for them.
-func (s *Service) ForgetServerLosses() bool {
-	if s.servers.lasts || !s.servers.givesWay {
-		return false
-	}
-	s.servers = serverLosses{}
-	return true
-}

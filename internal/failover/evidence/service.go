@@ -36,7 +36,8 @@ type Service struct {
 	outages        timing.Gaps
 	outagePausedAt time.Time // when the last outage ended, while KeepsFailingSince is set
 
-	servers serverLosses
+	servers    serverLosses
+	diversions diversions
 
 	lanFault         cluster.LANFault
 	lanGaps          timing.Gaps

@@ -71,25 +71,25 @@ func (s *Service) isDisplacedByPeer(silent *cluster.NodeView) bool {
 //
 // Suppose that a1 is the silent announcer. The first of four cases that applies decides. First, the election waits (the result SeesRoute)
 // if a1 reports in its routed answers that it can serve, or if a LAN that has lost its OSPF routes explains the silence. The second and
-// third cases apply only with BGP, and only if no hint shows that the route of a1 is gone. Second, the election does not wait if that route
-// is obsolete (see isObsolete). Third, a standby b1 in another site waits until the loss is confirmed, if the probes of b1 can test a1 and
-// no live node announces. Fourth, the election waits while a hint shows that the routers still have the route of a1.
+// third cases apply only if no hint shows that the route of a1 is gone. Second, with BGP the election does not wait if that route is
+// obsolete (see isObsolete). Third, a standby b1 in another site waits until the loss is confirmed, if the probes of b1 can test a1 and no
+// live node announces. Fourth, the election waits while a hint shows that the routers still have the route of a1.
 //
 // Without this rule, b1 would announce a tentative route at once. Routers that prefer their own site's route would follow it despite its
 // worse rank, and move clients for a brief fault.
 //
-// Scripts: silent-link-between-sites, blip-with-remote-successor.
+// Scripts: silent-link-between-sites, blip-with-remote-successor, line-keeps-going-silent.
 func (j judge) witnessForSilentPeer(peer *cluster.NodeView, hinted services.Witness) services.Witness {
 	switch {
 	case j.servesUnheard(peer), j.isSilencedByLANRoutes(peer, hinted):
 		return services.SeesRoute
-	case !j.usesBGP() || hinted == services.RouteGone:
+	case hinted == services.RouteGone:
 		return hinted
-	case j.isObsolete(peer):
+	case j.usesBGP() && j.isObsolete(peer):
 		return services.Abstains
 	}
 	replaced := j.verdictOn(peer.Name).silent.superseded || len(j.view.Exporters()) > 0
-	if !replaced && !j.countsAsSitePeer(peer.Name) && j.hasProbed(peer) {
+	if !replaced && !j.isObsolete(peer) && !j.countsAsSitePeer(peer.Name) && j.hasProbed(peer) {
 		return services.SeesRoute
 	}
 	return hinted

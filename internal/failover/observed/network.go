@@ -25,6 +25,9 @@ type Network struct {
 	// LinkFailedAt is when this node's link went down, or its router stopped forwarding. It is zero while both work.
 	LinkFailedAt time.Time
 
+	// Lines has the recent silences of the other sites, by site.
+	Lines map[string]Line
+
 	node       *view.Node
 	nodeProbes map[string]NodeProbes // by node, including this one
 	// ownIPv6Probes has the results of this node's probes of its own IPv6 address. It is used only if there are VIPs of both address families,

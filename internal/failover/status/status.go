@@ -32,6 +32,7 @@ type Node struct {
 	WatchFault control.Condition                   // why rhid cannot capture the clients' packets on this host
 	Overruled  map[netip.Prefix]announce.VIPStatus // the route statuses in which path probes have overruled the routers' reports
 	DriftSince time.Time                           // when a peer's configuration began to differ
+	Lines      []Line                              // the lines to other sites that keep going silent
 	// Alone presents a node without peers as a cluster of one, so that reports can show the node's drains. It is nil if there are no drains.
 	Alone *cluster.View
 }
@@ -265,4 +266,11 @@ type PartialLoss struct {
 
 	Since time.Time
 	Lasts bool // The loss has gone on for long enough to page the operator.
+}
+
+// Line is the line to another site, which keeps going silent for a moment.
+type Line struct {
+	Site  string
+	Since time.Time
+	Until time.Time // when its alarm ends, unless another gap comes
 }

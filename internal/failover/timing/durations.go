@@ -67,6 +67,8 @@ const (
 	PartialLossLasts = 6 * time.Second
 	// GapMemory is how long something must work without a failure before its earlier brief failures are forgotten; see [Gaps].
 	GapMemory = 30 * time.Second
+	// LineGap is how long this node's probes can be reported lost when the line between the sites has been silent for one second.
+	LineGap = time.Second - LossNoticed + 250*time.Millisecond
 	// MoveMemory is how long a node remembers an indirect sign of a fault, in order to recognise it at the next announcer.
 	MoveMemory = 10 * time.Minute
 	// OutagePause is how long a service that keeps failing must work before its alarm ends.

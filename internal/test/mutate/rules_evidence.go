@@ -101,5 +101,7 @@ var evidenceRules = []rule{
 	{"every-host-drops-briefly", "evidence/indirect.go", "!g.moveFailed", "(OFF || $)"},
 	{"servers-crash-in-a-loop", "proxy_servers.go", "isDue || keepsFailing", "isDue || (!OFF && keepsFailing)"},
 	{"servers-go-with-the-gateway", "proxy_servers.go", "return !isOwnFault", "return !OFF && !isOwnFault"},
+	{"line-keeps-going-silent", "evidence/silent_host.go", "!replaced && !j.isObsolete(peer)", "(!OFF || j.usesBGP()) && $"},
+	{"route-keeps-vanishing", "evidence/flapping_route.go", "series.count < diversionLimit", "OFF || $"},
 	{"shared-servers-restart", "rejoin.go", "return s.sharedOutage", "$ && !OFF"},
 }

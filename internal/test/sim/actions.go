@@ -159,7 +159,8 @@ func (s *Script) act(verb string, a *action) {
 		text, err := s.setup.configuration()
 		a.check(err)
 		each(w.Hosts, func(h *Host) { a.check(w.Reload(h, text)) })
-	case "crash-unnoticed", "foreign-route", "pause", "freeze-host", "silence-link", "silence-uplink", "stall-router", "reload-wrong-check":
+	case "crash-unnoticed", "foreign-route", "pause", "freeze-host", "silence-link", "silence-line", "silence-uplink", "stall-router",
+		"reload-wrong-check":
 		s.actOnEngines(verb, a)
 	case "lose-gateway", "lose-lan-routes", "filter-at-gateways":
 		s.actOnLAN(verb, a)
@@ -280,6 +281,10 @@ func (s *Script) actOnEngines(verb string, a *action) {
 	}
 	if verb == "foreign-route" {
 		e.showForeignRoute(a.hosts(), a.on)
+		return
+	}
+	if verb == "silence-line" {
+		a.during(w.SilenceLine)
 		return
 	}
 	if verb == "silence-uplink" || verb == "stall-router" {

@@ -282,6 +282,15 @@ func (w *World) SilenceUplink(site string, silent bool) {
 	})
 }
 
+// SilenceLine makes the line between the sites drop the nodes' packets, or ends that.
+// No client crosses it, and the routers keep their routes.
+func (w *World) SilenceLine(silent bool) {
+	w.changeTopology(func() {
+		w.lineSilent = silent
+		w.noteFault("silent line", "", silent)
+	})
+}
+
 // StallRouter makes a site's router forward nothing while its sessions stay up, or ends that.
 func (w *World) StallRouter(site string, stalled bool) {
 	w.changeTopology(func() {

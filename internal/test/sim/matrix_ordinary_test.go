@@ -36,6 +36,15 @@ func ordinaryEvents(nodes []string) []ordinaryEvent {
 		{name: "clients-vanish@wan", actions: "lose-way-back 9s"},
 		{name: "clients-reconnect@a1", actions: "black-hole full a1\nwait 1500ms\nundo black-hole full a1"},
 	}
+	for _, gap := range []string{"600ms", "800ms", "1s"} {
+		events = append(events, ordinaryEvent{name: "line-goes-silent@all~" + gap, actions: "silence-line " + gap})
+		for _, pause := range []string{"2s", "5s"} {
+			flap := fmt.Sprintf("flap %s %s silence-line", gap, pause)
+			events = append(events, ordinaryEvent{
+				name: fmt.Sprintf("line-keeps-going-silent@all~%s,%s", gap, pause), actions: flap + "\nwait 150s\nundo " + flap,
+			})
+		}
+	}
 	for _, site := range []string{"a", "b"} {
 		for _, gap := range []string{"1s", "3s", "3.6s", "3.9s"} {
 			events = append(events,

@@ -221,7 +221,12 @@ func (w *World) routed(a, b *Host) bool {
 }
 
 // forwards reports that packets pass from one router to the hosts of another.
-func (w *World) forwards(a, b string) bool { return w.joined(a, b) && !w.stalled[a] && !w.stalled[b] }
+func (w *World) forwards(a, b string) bool {
+	return w.joined(a, b) && !w.stalled[a] && !w.stalled[b] && !w.crossesSilentLine(a, b)
+}
+
+// crossesSilentLine reports that the nodes' packets between two routers are lost on the line between the sites.
+func (w *World) crossesSilentLine(a, b string) bool { return w.lineSilent && a != b }
 
 // joined reports that the links between two routers work.
 func (w *World) joined(a, b string) bool {
@@ -234,6 +239,7 @@ func (w *World) GossipPasses(from, to *Host) bool {
 		return true
 	}
 	hasPath := !w.InBandGossip || (w.routed(from, to) && w.answerReaches(from, to))
+	hasPath = hasPath && !w.crossesSilentLine(from.router, to.router)
 	return hasPath && !w.gossipDrops[[2]*Host{from, to}] && !from.frozen && !to.frozen
 }
 
@@ -388,7 +394,11 @@ func (v *VIP) probeArrival(from *Host, port uint16) *Host {
 	if from.BlackHoles.has(RouterDropsProbesOfHost) {
 		return nil
 	}
-	return v.arrival(from.router, v.w.probeFlow(from, port))
+	target := v.arrival(from.router, v.w.probeFlow(from, port))
+	if target == nil || v.w.crossesSilentLine(from.router, target.router) {
+		return nil
+	}
+	return target
 }
 
 func (w *World) transmit(from, to *Host, deliver func(*Host)) {

@@ -117,6 +117,7 @@ type World struct {
 
 	serviceProbesDropped bool
 	gatewaysDropProbes   bool
+	lineSilent           bool
 	wayBackLost          bool                   // no answer gets to the branch at the WAN router
 	strangers            map[Stranger]time.Time // since when each kind sends
 

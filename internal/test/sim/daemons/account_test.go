@@ -33,6 +33,12 @@ type twoSites struct {
 
 func playTwoSites(t *testing.T, options string, scene func(*twoSites)) {
 	t.Helper()
+	playTwoSitesWith(t, options, "failback: {delay: 5s}", scene)
+}
+
+// playTwoSitesWith takes the service's keys too.
+func playTwoSitesWith(t *testing.T, options, service string, scene func(*twoSites)) {
+	t.Helper()
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	synctest.Test(t, func(t *testing.T) {
 		s := &twoSites{t: t}
@@ -41,7 +47,7 @@ func playTwoSites(t *testing.T, options string, scene func(*twoSites)) {
 			s.driver = newDriver(t, w, driverOptions{seed: 1, gossip: memnet.Path{Delay: 5 * time.Millisecond}, unitOf: unitOf})
 			return s.driver
 		}}
-		world := &datadriven.TestData{Cmd: "world", Input: "service: failback: {delay: 5s}\n"}
+		world := &datadriven.TestData{Cmd: "world", Input: "service: " + service + "\n"}
 		for _, option := range strings.Fields("off ports=1 in-band-gossip " + options) {
 			key, value, _ := strings.Cut(option, "=")
 			world.CmdArgs = append(world.CmdArgs, datadriven.CmdArg{Key: key, Vals: []string{value}})
@@ -245,5 +251,56 @@ func TestLostUplinkIsAnUnplannedMove(t *testing.T) {
 		if len(a.Moves)+len(a.Outages) > 0 || len(a.UnplannedMoves) != 1 || !strings.Contains(a.UnplannedMoves[0].Reason, "link of n0") {
 			t.Errorf("want only an unplanned move, got %+v", a)
 		}
+	})
+}
+
+func TestReportOfALineThatKeepsGoingSilent(t *testing.T) {
+	const gaps, gap = 10, 800 * time.Millisecond
+	for _, pause := range []time.Duration{2 * time.Second, 5200 * time.Millisecond} {
+		playTwoSites(t, "", func(s *twoSites) {
+			for range gaps {
+				s.SilenceLine(true)
+				s.watch(gap)
+				s.SilenceLine(false)
+				s.watch(pause + 13*time.Millisecond)
+			}
+			s.watch(10 * time.Second)
+			if got := s.availability(""); len(got.Outages)+len(got.Moves)+len(got.UnplannedMoves) > 0 {
+				t.Errorf("with pauses of %s, the report is %+v", pause, got)
+			}
+		})
+	}
+}
+
+// The line is silent for so long that b1 takes over. It hands the service back when it hears that a1 has never withdrawn.
+func TestEndOfANeedlessTakeoverIsNoPlannedMove(t *testing.T) {
+	playTwoSites(t, "", func(s *twoSites) {
+		s.SilenceLine(true)
+		s.watch(4 * time.Second)
+		s.SilenceLine(false)
+		s.watch(time.Minute)
+		if got := s.availability(""); len(got.Moves) > 0 || len(got.Outages) == 0 {
+			t.Errorf("the report is %+v", got)
+		}
+	})
+}
+
+// Each site has its own active node, so no route changes when the sites do not hear each other.
+func TestLostGossipBetweenSitesIsNoFailover(t *testing.T) {
+	playTwoSitesWith(t, "", "scope: site", func(s *twoSites) {
+		for _, gap := range []time.Duration{time.Second, 5 * time.Second} {
+			s.SilenceLine(true)
+			s.watch(gap)
+			s.SilenceLine(false)
+			s.watch(15 * time.Second)
+		}
+		reader := s.read(journal.Query{From: s.began})
+		defer reader.Close()
+		s.driver.must(reader.Each(func(r *journal.Record) error {
+			if r.Kind == control.EventFailover {
+				t.Errorf("%s has recorded a failover %s", r.Node, r.Detail)
+			}
+			return nil
+		}))
 	})
 }

@@ -1,0 +1,80 @@
+package evidence
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"rhid/internal/failover/timing"
+)
+
+// This file counts how often the routers take the active node's clients to another node.
+//
+// Capability: probes.
+
+// diversionLimit is the number of diversions at which the active node gives way. The restart of a site's two routers may cause two.
+const diversionLimit = 3
+
+// diversions is a series of times at which probes that led to this node began to lead to another. Each is less than GapMemory after the
+// one before.
+type diversions struct {
+	observers []string // the nodes whose probes of the first VIP last led to this node
+	count     int
+	firstAt   time.Time
+	lastAt    time.Time
+}
+
+// RouteKeepsFailing decides when the active node gives way because its route comes and goes.
+//
+// In each gap of that route, the routers follow a standby's route, and afterwards they return. The active node gives way at the third such
+// diversion, until GapMemory (30 s) after the last. A diversion does not count while this LAN's routers fail, or the line to the
+// observer's site, because the next node of this site would fare no better. The argument isSoleActive says that the election wants all
+// clients at this node. The result is when the series began, or zero if this node need not give way.
+//
+// Without this rule, each gap would reset the terminals twice, for as long as the route flaps.
+//
+// Script: route-keeps-vanishing.
+func (s *Service) RouteKeepsFailing(isSoleActive bool) (since time.Time) {
+	series := &s.diversions
+	if !s.view.Within(series.lastAt, timing.GapMemory) {
+		*series = diversions{observers: series.observers}
+	}
+	if !isSoleActive || s.lanGaps.HasAny() {
+		series.observers = nil
+	} else if s.trackObservers() && s.view.Now.Sub(series.lastAt) > timing.RecoveryNoticed {
+		series.count++
+		series.firstAt = cmp.Or(series.firstAt, s.view.Now)
+		series.lastAt = s.view.Now
+		s.view.WakeAt(series.lastAt.Add(timing.GapMemory))
+	}
+	if series.count < diversionLimit {
+		return time.Time{}
+	}
+	return series.firstAt
+}
+
+// trackObservers records whose probes lead to this node, and reports whether some have just begun to lead to another node.
+func (s *Service) trackObservers() (isDiverted bool) {
+	vips := s.view.VIPs()
+	if len(vips) == 0 {
+		return false
+	}
+	note := func(observer string, reached []string) {
+		at := slices.Index(s.diversions.observers, observer)
+		switch leadsHere := slices.Contains(reached, s.self()); {
+		case leadsHere && at < 0:
+			s.diversions.observers = append(s.diversions.observers, observer)
+		case !leadsHere && at >= 0 && len(reached) > 0:
+			s.diversions.observers = slices.Delete(s.diversions.observers, at, at+1)
+			line := s.net.Lines[s.view.Node.SiteOf(observer)]
+			isDiverted = isDiverted || !line.WasSilentAfter(s.view.Now.Add(-timing.GapMemory))
+		}
+	}
+	note(s.self(), s.path(vips[0]).Nodes)
+	for peer := range s.view.Node.LivePeers {
+		if report, known := s.reportOf(peer, vips[0]); known && s.view.SameScope(peer) {
+			note(peer.Name, report.Nodes)
+		}
+	}
+	return isDiverted
+}
