@@ -56,9 +56,6 @@ type Target struct {
 type Result struct {
 	Nodes []string // the nodes that answer through any router; sorted
 	Lost  bool     // probes go unanswered through every router
-	// Overdue means that Nodes may be outdated: they have missed the latest path probes, which do not count as lost yet.
-	// It is set only for a VIP with Egress.IGP, where the kernel's table can confirm such an early sign.
-	Overdue bool
 	// Confirmed means that the path probes of a VIP have been lost for Settings.LossTime.
 	Confirmed bool
 	Routers   []netip.Addr // the routers through which the probes are lost, if other nodes can ping them

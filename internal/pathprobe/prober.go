@@ -121,7 +121,6 @@ func (p *Prober) Configure(settings Settings) {
 	for _, vip := range slices.SortedFunc(maps.Keys(settings.VIPs), netip.Prefix.Compare) {
 		t := keep(Target{Kind: ToVIP, VIP: vip}, Off)
 		t.address = probeAddress(vip)
-		t.igp = settings.VIPs[vip].IGP
 		t.spreadsFlows = settings.VIPs[vip].SpreadsFlows
 		vips = append(vips, t)
 		p.vipAt[t.address] = t
@@ -290,9 +289,6 @@ func (p *Prober) appendProbes(batch []datagram, t *target, now time.Time) []data
 	limits := t.lossLimits(p.settings.LossTime)
 	for path := range t.probedPaths {
 		changed = path.judge(limits) || changed
-		if t.igp {
-			changed = path.judgeOverdue() || changed
-		}
 		path.recordProbe(now)
 		if t.isRouter() || path.probes != 0 {
 			batch = p.appendRequest(batch, t, path)
@@ -422,7 +418,7 @@ func (p *Prober) updateResult(t *target) {
 	result := t.summarise(p.opts.Self)
 	sameRoute := result.Lost == t.result.Lost && slices.Equal(result.Nodes, t.result.Nodes) && slices.Equal(result.Routers, t.result.Routers)
 	sameDetails := result.Confirmed == t.result.Confirmed && result.Service == t.result.Service && result.Troubles == t.result.Troubles
-	if sameRoute && sameDetails && result.Overdue == t.result.Overdue && result.Flows == t.result.Flows {
+	if sameRoute && sameDetails && result.Flows == t.result.Flows {
 		return
 	}
 	routeChanged := !sameRoute && (t.result.Lost || t.result.Nodes != nil)

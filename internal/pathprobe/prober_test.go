@@ -137,29 +137,6 @@ func TestResultFollowsTheRoute(t *testing.T) {
 	a.expect(t, "off", Result{})
 }
 
-func TestAnswersAreOverdueBeforeTheyAreLost(t *testing.T) {
-	a, b := newNode("a", "key", Fast, testVIP), newNode("b", "key", Off)
-	for _, step := range []struct {
-		when    string
-		lasts   time.Duration
-		peer    *node
-		want    Result
-		overdue bool
-	}{
-		{"routed to b", time.Second, b, reachesB, false},
-		{"two probes are lost", 3 * fastInterval, nil, reachesB, false},
-		{"the third is lost", fastInterval, nil, reachesB, true},
-		{"one is answered", fastInterval, b, reachesB, false},
-		{"a second of loss", time.Second, nil, lost, false},
-	} {
-		a.run(step.lasts, step.peer)
-		a.expect(t, step.when, step.want)
-		if got := a.results[Target{VIP: testVIP}].Overdue; got != step.overdue {
-			t.Errorf("%s: Overdue is %v", step.when, got)
-		}
-	}
-}
-
 func TestReplayedAndForgedDatagramsChangeNothing(t *testing.T) {
 	a, b := newNode("a", "key", Fast, testVIP), newNode("b", "key", Off)
 	probes, answers := a.run(200*time.Millisecond, b)

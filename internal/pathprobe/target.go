@@ -18,7 +18,6 @@ type target struct {
 	group   *egressGroup // of a VIP
 	ports   []uint16
 	shared  bool    // see Egress.Shared
-	igp     bool    // see Egress.IGP
 	paths   []*path // one for each gateway
 	service []*path // of a VIP: for each gateway, the echo request and each port
 	rate    Rate
@@ -47,7 +46,6 @@ type path struct {
 	sent, answered    uint64    // sequence numbers of the latest probes
 	firstSent, sentAt time.Time // of the first unanswered probe, and of the latest one
 	waiting           bool      // no answer, not even a late one, has arrived since the latest probe
-	overdue           bool      // overdueThreshold probes have gone unanswered
 
 	node                     string // the node that answers; empty if that is unknown or the path is lost
 	lost, confirmed, refused bool
@@ -62,8 +60,6 @@ const (
 const (
 	// doubtThreshold is how many probes in a row must go unanswered before the cause is looked for.
 	doubtThreshold = 2
-	// overdueThreshold is how many unanswered probes cast doubt on the last answer: 0.15 s at the fast rate.
-	overdueThreshold = 3
 	// lossThreshold is how many unanswered probes make a path lost: half a second at the fast rate. With 5 % loss
 	// in each direction that happens by chance once in 10^10 probes.
 	lossThreshold = 10
@@ -111,13 +107,6 @@ func (p *path) judge(limits lossLimits) (changed bool) {
 	return changed
 }
 
-// judgeOverdue reports whether the answer to a path probe has just become overdue.
-func (p *path) judgeOverdue() (changed bool) {
-	changed = p.probes == 0 && p.waiting && !p.overdue && p.sent-p.answered >= overdueThreshold
-	p.overdue = p.overdue || changed
-	return changed
-}
-
 func (p *path) recordProbe(now time.Time) {
 	if !p.waiting {
 		p.firstSent = now
@@ -128,10 +117,9 @@ func (p *path) recordProbe(now time.Time) {
 }
 
 func (p *path) recordAnswer(sequence uint64, node string) (changed bool) {
-	changed = p.node != node || p.overdue
+	changed = p.node != node
 	p.answered = sequence
 	p.waiting = false
-	p.overdue = false
 	p.node = node
 	p.lost = false
 	p.confirmed = false
@@ -288,8 +276,6 @@ func (t *target) summarise(self string) Result {
 		}
 	}
 	slices.Sort(result.Nodes)
-	isAnswered := func(p *path) bool { return p.node != "" && !p.overdue }
-	result.Overdue = len(result.Nodes) > 0 && !slices.ContainsFunc(t.paths, isAnswered)
 	if result.Lost && t.Kind == ToVIP {
 		result.Routers = t.routers()
 	}

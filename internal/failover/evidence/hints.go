@@ -93,7 +93,7 @@ func (j judge) weighHint(peer *cluster.NodeView, current *hint) {
 		*current = hint{}
 		return
 	}
-	if j.isBypassed(peer) || !j.view.Elapsed(current.goneSince, timing.HintLifetime) {
+	if !j.view.Elapsed(current.goneSince, timing.HintLifetime) {
 		return
 	}
 	probed := func(vip netip.Prefix) bool { return j.path(vip).EverAnswered && j.canProbe(peer, vip) }

@@ -6,9 +6,7 @@ import (
 	"time"
 
 	"rhid/cluster"
-	"rhid/internal/config"
 	"rhid/internal/config/model"
-	"rhid/internal/failover/observed"
 	"rhid/internal/failover/timing"
 	"rhid/services"
 )
@@ -26,16 +24,6 @@ type kernelRouteHistory struct {
 	hidden       bool // The peer's route was lost, and this node's own route now hides whether it is back.
 	missingSince time.Time
 	revealedAt   time.Time // when this node's own route stopped hiding the peer's route
-}
-
-// lacksRoute reports whether the table has lost the route of some VIP, even if that loss does not count yet.
-func (h kernelHint) lacksRoute() bool {
-	for _, history := range h {
-		if !history.missingSince.IsZero() {
-			return true
-		}
-	}
-	return false
 }
 
 // soleAnnouncer returns the only peer that reports an exported route, or nil. It always returns nil if the service is not announced through
@@ -69,7 +57,7 @@ func (s *Service) soleAnnouncer() *cluster.NodeView {
 // Without this rule, a standby would have to wait for gossip or for loss_time before it took over. Without the exception, the election of a
 // new designated router, which briefly empties the hosts' tables, would make each of two hosts take over the other's services.
 //
-// Scripts: kernel-hint, only-the-host-lacks-the-route, lan-without-routes.
+// Scripts: kernel-hint, only-the-host-lacks-the-route, lan-without-routes, lan-loses-route-and-probes-briefly.
 func (j judge) hintFromKernel(peer *cluster.NodeView, sole bool) services.Witness {
 	current := &j.verdictOn(peer.Name).hint
 	tookOver := current.kernel != nil && j.view.Via(model.ViaKernel) && j.own.Act.Announcing() && peer.Service(j.view.Name).IsExported()
@@ -82,7 +70,6 @@ func (j judge) hintFromKernel(peer *cluster.NodeView, sole bool) services.Witnes
 		current.kernel = kernelHint{}
 	}
 	verdict := services.Abstains
-	awaitedAnswers := j.awaitsOverdueAnswers(peer.Name)
 	for _, vip := range j.view.VIPs() {
 		if current.kernel[vip] == nil {
 			current.kernel[vip] = new(kernelRouteHistory)
@@ -91,9 +78,6 @@ func (j judge) hintFromKernel(peer *cluster.NodeView, sole bool) services.Witnes
 			*current.kernel[vip] = kernelRouteHistory{}
 		}
 		verdict = max(verdict, j.judgeKernelRoute(vip, current.kernel[vip]))
-	}
-	if !awaitedAnswers && j.awaitsOverdueAnswers(peer.Name) {
-		j.RoutesChanged()
 	}
 	if verdict == services.SeesRoute {
 		// The table still has the route of at least one VIP, so no route counts as lost. The probes detect the loss of the other VIPs.
@@ -149,39 +133,8 @@ func (j judge) isContradictedByProbes(vip netip.Prefix, history *kernelRouteHist
 // isOnlyMissingHere reports whether the absence of a live peer's route from this host's table is no evidence against that peer.
 func (s *Service) isOnlyMissingHere(peer *cluster.NodeView) bool {
 	lanLacksRoutes := peer.Service(s.view.Name).LANFault == cluster.RoutesLost && s.view.Node.IsRemote(peer.Name)
-	explained := s.probesStillArriveAt(peer.Name) || lanLacksRoutes || slices.ContainsFunc(s.view.VIPs(), s.isLostWithLANRoutes)
+	explained := s.facts.Reaches(peer.Name) || lanLacksRoutes || slices.ContainsFunc(s.view.VIPs(), s.isLostWithLANRoutes)
 	return peer.Liveness == cluster.Alive && explained
-}
-
-// probesStillArriveAt decides how long the answers of a peer outweigh the loss of the peer's kernel route.
-//
-// The peer's answers outweigh the missing route until the probes are reported as lost, because the election of a new OSPF designated router
-// interrupts both the route and the probes for a moment. Point-to-point links have no designated router. If the peer is in this site and
-// uses such links, its earlier answers stop counting as soon as it has missed the latest path probes. Its route then counts as lost after
-// SPFSettle (0.15 s).
-//
-// Without this rule, answers from before a failure would delay the takeover on such links by up to 0.6 s.
-//
-// Scripts: route-and-probes-go-together, lan-loses-route-and-probes-briefly.
-func (s *Service) probesStillArriveAt(peer string) bool {
-	return s.facts.AnyPath(func(p *observed.Path) bool {
-		isOutdated := p.Overdue && s.isPointToPointSitePeer(peer)
-		return slices.Contains(p.Nodes, peer) && !isOutdated
-	})
-}
-
-// isPointToPointSitePeer reports whether a peer is in this site, and the configuration states point-to-point links for both nodes.
-func (s *Service) isPointToPointSitePeer(peer string) bool {
-	isPointToPoint := func(node string) bool {
-		return s.view.Node.Config().OSPFLinkOf(node).Network == config.NetworkPointToPoint
-	}
-	return !s.view.Node.IsRemote(peer) && isPointToPoint(peer) && isPointToPoint(s.view.Node.Self())
-}
-
-// awaitsOverdueAnswers reports whether a peer's route is missing from the kernel's table, and the next unanswered path probes would confirm
-// that the route is lost. That is so only for a peer in this site on point-to-point links; see the method probesStillArriveAt.
-func (s *Service) awaitsOverdueAnswers(peer string) bool {
-	return s.verdictOn(peer).hint.kernel.lacksRoute() && s.isPointToPointSitePeer(peer)
 }
 
 // judgeKernelRoute decides when a VIP's missing kernel route counts as lost.

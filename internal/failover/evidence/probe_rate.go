@@ -42,7 +42,7 @@ func (s *Service) anyPeerMayAnnounce() bool {
 // anyRouteIsInDoubt reports whether a peer's route may have gone, or the probes do not arrive at the elected nodes.
 func (s *Service) anyRouteIsInDoubt(plan *services.Decision) bool {
 	for peer := range s.view.Node.Peers {
-		hintedGone := peer.Liveness == cluster.Alive && (!s.verdictOn(peer.Name).hint.goneSince.IsZero() || s.awaitsOverdueAnswers(peer.Name))
+		hintedGone := peer.Liveness == cluster.Alive && !s.verdictOn(peer.Name).hint.goneSince.IsZero()
 		if hintedGone || s.isSilentAndUnreplaced(peer) {
 			return true
 		}

@@ -88,23 +88,6 @@ func (s *Service) isHiddenSuccessor(peer *cluster.NodeView, successors []*cluste
 	})
 }
 
-// isBypassed decides whether the hint that a peer's route is gone may last longer than HintLifetime.
-//
-// Suppose that a1 and a2 both announce, and a1 has the better rank. The hint that the route of a1 is gone lasts while the probes of a1
-// itself arrive at a2. The routers would prefer the route of a1 if they had it, so those probes confirm the hint. They will also show when
-// the route is back.
-//
-// Without this rule, the hint would expire before a1 has learned that its route is refused. The node that has replaced a1 would become a
-// backup until a1 withdraws, and then be elected again, so its clients would move twice.
-//
-// Script: confirmed-hint-lasts.
-func (s *Service) isBypassed(peer *cluster.NodeView) bool {
-	state := peer.Service(s.view.Name)
-	return !state.Reaches(peer.Name) && slices.ContainsFunc(s.view.Announcers(), func(other *cluster.NodeView) bool {
-		return state.Reaches(other.Name) && other.Service(s.view.Name).Rank > state.Rank
-	})
-}
-
 // hasVacancy reports whether fewer nodes are active than the service asks for, so that one more active node would replace nobody.
 func (s *Service) hasVacancy() bool {
 	active := 0

@@ -44,7 +44,6 @@ var evidenceRules = []rule{
 	{"router-stalls-for-good", "evidence/turns.go", "mayBeDark(report) && report.Suspect", "(OFF && mayBeDark(report) || $)"},
 
 	{"probe-overrules-hint", "evidence/hints.go", "j.facts.Reaches(peer.Name)", "!OFF && $"},
-	{"confirmed-hint-lasts", "evidence/hints.go", "j.isBypassed(peer)", "!OFF && $"},
 	{"site-preference-unheard", "evidence/bgp_hint.go", "peer.Liveness != cluster.Left", "$ && !OFF"},
 	{"crash-with-site-scope", "evidence/bgp_hint.go", "!j.tookOverWithinSite(peer)", "(OFF || $)"},
 	{"late-first-reflection", "evidence/bgp_hint.go", "j.view.PeerState(node).Reaches(node)", "!OFF && $"},
@@ -86,9 +85,7 @@ var evidenceRules = []rule{
 	{"ospf-ignores-bgp-hints", "evidence/ospf.go", "s.view.Via(model.ViaBGP)", "OFF || $"},
 	{"ospf-silent-host", "evidence/ospf.go", "return s.view.Node.Config().RouteLifetime(", "if OFF && !s.usesBGP() { return 0 }; $"},
 	{"new-route-is-no-kernel-hint", "evidence/kernel_hint.go", "!onItsWay", "(OFF || $)"},
-	{"route-and-probes-go-together", "evidence/kernel_hint.go", "p.Overdue", "!OFF && $"},
-	{"lan-loses-route-and-probes-briefly", "evidence/kernel_hint.go",
-		"isPointToPoint(peer) && isPointToPoint(s.view.Node.Self())", "(OFF || $)"},
+	{"lan-loses-route-and-probes-briefly", "evidence/kernel_hint.go", "s.facts.Reaches(peer.Name)", "!OFF && $"},
 
 	{"lone-standby-without-icmp", "evidence/lone_node.go", "!backupDrewNothing", "OFF || $"},
 	{"lone-site-cannot-back-up", "evidence/lone_node.go", "len(report.Routers) > 0", "!OFF && $"},

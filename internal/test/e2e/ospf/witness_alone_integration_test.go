@@ -73,7 +73,7 @@ func newOSPFLab(t *testing.T) *ospfLab {
 func startOSPF(t *testing.T) *ospfLab {
 	t.Helper()
 	l := newOSPFLab(t)
-	l.startAll("/tmp/rhid.yaml", strings.Replace(l.config(), "kernel: {", "kernel: {ospf: {network: point-to-point}, ", 1))
+	l.startAll("/tmp/rhid.yaml", l.config())
 	l.settled()
 	return l
 }
@@ -283,7 +283,7 @@ func (l *ospfLab) deaths() (all []ospfFigure) {
 			limit = 8 * time.Second
 		}
 		note("data network cut, gossip intact, "+v.taken(), l.takeover(v, began), limit)
-		note("of that since the kernel lost the route, "+v.taken(), l.reaction(v, began), 300*time.Millisecond)
+		note("of that since the kernel lost the route, "+v.taken(), l.reaction(v, began), time.Second) // The manual says 0.75 s.
 	}
 	l.Heal("lb1:eth1")
 	began = time.Now()
