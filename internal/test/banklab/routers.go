@@ -83,16 +83,17 @@ func (n *Network) StartRouting(router string) {
 // PowerOff ends all links and programs of a data centre's router at once. The hosts keep their carrier, which comes from a switch.
 func (n *Network) PowerOff(router string) {
 	n.tb.Helper()
-	n.Node(router).Must("sh", "-c", `printf 'link set %s down\n' lan pair sites near far | ip -batch -
+	n.Node(router).Must("sh", "-c", `printf 'link set %s down\n' lan servers pair sites near far | ip -batch -
 		pkill -KILL 'keepalived|watchfrr|zebra|staticd|bfdd|bgpd|ospfd'
 		rm -f /run/keepalived.pid /run/vrrp.pid /run/frr/*.pid
-		ip address flush dev lan secondary`)
+		ip address flush dev lan secondary
+		ip address flush dev servers secondary`)
 }
 
 // PowerOn undoes PowerOff. VRRP starts beside FRR, so the router may become the gateway before it has routes.
 func (n *Network) PowerOn(router string) {
 	n.tb.Helper()
-	n.Node(router).Must("sh", "-c", `printf 'link set %s up\n' lan pair sites near far | ip -batch - && keepalived --vrrp`)
+	n.Node(router).Must("sh", "-c", `printf 'link set %s up\n' lan servers pair sites near far | ip -batch - && keepalived --vrrp`)
 	n.StartRouting(router)
 }
 

@@ -58,6 +58,7 @@ topology:
       exec:
         - >-
           sh /lab/files/network.sh router asn=65000 area=10 lan=10.1.0.2/24 vrrp=10.1.0.1 priority=200
+          servers=10.9.1.252/24 servers_vrrp=10.9.1.254
           pair=10.0.10.1/30 sites=10.0.0.1/30 near=10.0.1.1/30 far=10.0.3.1/30
         - sh /lab/files/boot.sh router
     tor-bj2:
@@ -65,6 +66,7 @@ topology:
       exec:
         - >-
           sh /lab/files/network.sh router asn=65000 area=10 lan=10.1.0.3/24 vrrp=10.1.0.1 priority=100
+          servers=10.9.1.253/24 servers_vrrp=10.9.1.254
           pair=10.0.10.2/30 sites=10.0.0.5/30 near=10.0.1.5/30 far=10.0.3.5/30
         - sh /lab/files/boot.sh router
     tor-sh:
@@ -72,6 +74,7 @@ topology:
       exec:
         - >-
           sh /lab/files/network.sh router asn=65100 area=20 lan=10.2.0.2/24 vrrp=10.2.0.1 priority=200
+          servers=10.9.2.252/24 servers_vrrp=10.9.2.254
           pair=10.0.20.1/30 sites=10.0.0.2/30 near=10.0.2.1/30 far=10.0.4.1/30
         - sh /lab/files/boot.sh router
     tor-sh2:
@@ -79,6 +82,7 @@ topology:
       exec:
         - >-
           sh /lab/files/network.sh router asn=65100 area=20 lan=10.2.0.3/24 vrrp=10.2.0.1 priority=100
+          servers=10.9.2.253/24 servers_vrrp=10.9.2.254
           pair=10.0.20.2/30 sites=10.0.0.6/30 near=10.0.2.5/30 far=10.0.4.5/30
         - sh /lab/files/boot.sh router
     branch-bj:
@@ -98,17 +102,16 @@ topology:
     switch-sh:
       exec: [sh /lab/files/network.sh switch]
     management:
-      sysctls: *router
-      exec: [sh /lab/files/network.sh switch lan=10.8.0.1/24 eth1=10.9.1.254/24 eth2=10.9.2.254/24]
-    srv-bj:
+      exec: [sh /lab/files/network.sh switch lan=10.8.0.1/24]
+    srv-bj: # a site's servers, and the switch of their subnet
       exec:
         - >-
-          sh /lab/files/network.sh host eth1=10.9.1.1/24 eth1=10.9.1.2/24 eth1=10.9.1.3/24 eth1=10.9.1.4/24 eth1=10.9.1.11/24
+          sh /lab/files/network.sh switch lan=10.9.1.1/24 lan=10.9.1.2/24 lan=10.9.1.3/24 lan=10.9.1.4/24 lan=10.9.1.11/24
           gateway=10.9.1.254
         - sh /lab/files/boot.sh server
     srv-sh:
       exec:
-        - sh /lab/files/network.sh host eth1=10.9.2.1/24 eth1=10.9.2.2/24 eth1=10.9.2.3/24 eth1=10.9.2.4/24 gateway=10.9.2.254
+        - sh /lab/files/network.sh switch lan=10.9.2.1/24 lan=10.9.2.2/24 lan=10.9.2.3/24 lan=10.9.2.4/24 gateway=10.9.2.254
         - sh /lab/files/boot.sh server
     monitor:
       exec:
@@ -131,14 +134,17 @@ topology:
     - {endpoints: ["lb-sh-2:eth1", "switch-sh:port2"], mtu: 1500}
     - {endpoints: ["tor-sh:lan", "switch-sh:port8"], mtu: 1500}
     - {endpoints: ["tor-sh2:lan", "switch-sh:port9"], mtu: 1500}
-    # The management network, which also leads to the servers.
+    # The management network.
     - {endpoints: ["lb-bj-1:eth2", "management:port1"], mtu: 1500}
     - {endpoints: ["lb-bj-2:eth2", "management:port2"], mtu: 1500}
     - {endpoints: ["lb-bj-3:eth2", "management:port3"], mtu: 1500}
     - {endpoints: ["lb-sh-1:eth2", "management:port4"], mtu: 1500}
     - {endpoints: ["lb-sh-2:eth2", "management:port5"], mtu: 1500}
-    - {endpoints: ["srv-bj:eth1", "management:eth1"], mtu: 1500}
-    - {endpoints: ["srv-sh:eth1", "management:eth2"], mtu: 1500}
+    # Each site's servers are on a subnet of their own, behind the site's routers.
+    - {endpoints: ["tor-bj:servers", "srv-bj:port8"], mtu: 1500}
+    - {endpoints: ["tor-bj2:servers", "srv-bj:port9"], mtu: 1500}
+    - {endpoints: ["tor-sh:servers", "srv-sh:port8"], mtu: 1500}
+    - {endpoints: ["tor-sh2:servers", "srv-sh:port9"], mtu: 1500}
     # The WAN. Each router of a data centre has a line to its partner, to the other site, and to each branch.
     - {endpoints: ["tor-bj:pair", "tor-bj2:pair"], mtu: 1500}
     - {endpoints: ["tor-sh:pair", "tor-sh2:pair"], mtu: 1500}

@@ -1,15 +1,15 @@
 #!/bin/sh
 # network.sh ROLE SETTING...: set a machine up as the bank had it before rhid came.
 #
-# A setting is DEVICE=ADDRESS, gateway=ADDRESS, or management=GATEWAY for the static routes of the management link.
-# A router also takes asn=NUMBER, and in a data centre area=ID, vrrp=ADDRESS and priority=NUMBER.
+# A setting is DEVICE=ADDRESS, gateway=ADDRESS, or management=GATEWAY for the static route of the management link.
+# A router also takes asn=NUMBER, and in a data centre area=ID, vrrp=ADDRESS, servers_vrrp=ADDRESS and priority=NUMBER.
 # Its WAN lines are the devices with an address in 10.0.0.0/16. They have BFD, and all other timers are the defaults.
 set -eu
 . /lab/files/limits.sh
 variant=$(cat /lab/generated/variant)
 role=$1
 shift
-asn='' area='' vrrp='' priority=''
+asn='' area='' vrrp='' servers_vrrp='' priority=''
 
 # list_lines prints the device and the address of each WAN line.
 list_lines() { ip -4 -o address show to 10.0.0.0/16 | awk '{ sub("/.*", "", $4); print $2, $4 }'; }
@@ -61,6 +61,7 @@ vrrp_instance gateway {
   priority $priority
   virtual_ipaddress {
     $vrrp/24
+    $servers_vrrp/24 dev servers
   }
 }
 END
@@ -94,9 +95,10 @@ for setting; do
 	asn=*) asn=$value ;;
 	area=*) area=$value ;;
 	vrrp=*) vrrp=$value ;;
+	servers_vrrp=*) servers_vrrp=$value ;;
 	priority=*) priority=$value ;;
 	gateway=*) ip route add default via "$value" ;;
-	management=*) for network in 10.8.0.0/16 10.9.0.0/16; do ip route add $network via "$value"; done ;;
+	management=*) ip route add 10.8.0.0/16 via "$value" ;;
 	*) ip address add "$value" dev "${setting%=*}" ;;
 	esac
 done
