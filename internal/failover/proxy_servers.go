@@ -25,6 +25,9 @@ type proxyServers struct {
 	failingSince  time.Time // since when the proxy's checks of its last servers have failed; zero otherwise
 	unsteadySince time.Time // since when the proxy has kept losing its active servers; zero otherwise
 
+	areLostWithRouters bool      // The health check finds no server, and the LAN's routers are suspected.
+	routersReturnedAt  time.Time // when areLostWithRouters last ended
+
 	onBackupsSince time.Time // since when only backup servers are up; zero otherwise
 	yields         bool      // only backup servers have been up for so long that other nodes are preferred
 	// awaitsFailback applies with `scope: site`. It is true from when this site has left its clients to another site, for lack of active
@@ -37,7 +40,7 @@ type proxyServers struct {
 // A proxy with clients notices dead servers sooner than a standby's proxy does. So a node that announces counts a failure only after
 // ServerSpread (0.65 s), by when the standbys' first checks have failed too (see doubtServers). While a peer announces, a standby counts a
 // failure or a return only after StandbyServerSpread (1.3 s). Servers that may have gone with the LAN's routers are awaited for as long as
-// those routers are. The result is true while this node waits.
+// those routers are, also by a node that has lost sight of the announcer with them. The result is true while this node waits.
 //
 // Without this rule, the service would move to a node that has not yet noticed the same failure, or leave its site when the gateway fails
 // over.
@@ -50,14 +53,16 @@ func (s *service) awaitsOtherProxies(result health.Result) bool {
 	node.TrackSince(&servers.failingSince, result.LacksServers || s.health.ServersFailing())
 	isAlive := func(peer *cluster.NodeView) bool { return peer.Liveness == cluster.Alive }
 	isStandby := !s.act.Announcing() && slices.ContainsFunc(s.view.Announcers(), isAlive)
-	fails := result.LacksServers && !servers.areMissing && (isStandby || s.act.Announcing())
+	s.trackLossWithRouters()
+	isNew := result.LacksServers && !servers.areMissing
+	awaitsRouters := isNew && s.mayHaveLostServersWithRouters() && s.view.Within(servers.failingSince, s.routersTime()+timing.ServerSpread)
+	fails := awaitsRouters || (isNew && (isStandby || s.act.Announcing()))
 	returns := result.Health > services.HealthDown && servers.areMissing && isStandby
 	node.TrackSince(&servers.changedAt, fails || returns)
 	wait := timing.ServerSpread
 	if isStandby {
 		wait = timing.StandbyServerSpread
 	}
-	awaitsRouters := fails && s.mayHaveLostServersWithRouters() && s.view.Within(servers.failingSince, s.routersTime()+timing.ServerSpread)
 	if awaitsRouters || s.view.Within(servers.changedAt, wait) {
 		return true
 	}
@@ -69,9 +74,25 @@ func (s *service) awaitsOtherProxies(result health.Result) bool {
 // routersTime is how long a fault of the LAN's routers may last before another site takes over.
 func (s *service) routersTime() time.Duration { return 2 * s.view.Node.Config().Cluster.LossTime }
 
-// mayHaveLostServersWithRouters reports whether the LAN's routers have failed, or the servers of all sites have gone silent together.
-// A site peer that is Ready shows that the fault is this node's own.
+// trackLossWithRouters records when the routers stop being suspected of a loss of the servers.
+func (s *service) trackLossWithRouters() {
+	servers := &s.servers
+	wereLost := servers.areLostWithRouters
+	servers.areLostWithRouters = servers.areLost && s.suspectsRouters()
+	if wereLost && !servers.areLostWithRouters {
+		servers.routersReturnedAt = s.view.Node.Now
+	}
+}
+
+// mayHaveLostServersWithRouters reports whether the routers are suspected, or were until less than StandbyServerSpread ago. After a
+// gateway's failover, the proxies find their servers again one by one, so a site peer or a backup server may be the first.
 func (s *service) mayHaveLostServersWithRouters() bool {
+	return s.suspectsRouters() || s.view.Within(s.servers.routersReturnedAt, timing.StandbyServerSpread)
+}
+
+// suspectsRouters reports whether the LAN's routers have failed, or the servers of all sites have gone silent together.
+// A site peer that is Ready shows that the fault is this node's own.
+func (s *service) suspectsRouters() bool {
 	isReadyHere := func(c services.Candidate) bool {
 		return c.Fitness == services.Ready && !c.Holds && c.Node != s.view.Node.Self() && !s.view.Node.IsRemote(c.Node)
 	}
