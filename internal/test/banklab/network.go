@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -58,6 +59,8 @@ type Deployment struct {
 	Protocol Protocol
 	// Rhid is the binary on the nodes; by default this tree's. The files are always written by this tree's.
 	Rhid string
+	// Releases names the nodes that run a released commit instead. It excludes AtOnce.
+	Releases map[string]string
 	// EditFiles may change the files of prepare.sh, such as rhid.yaml and haproxy-beijing.cfg, before the lab starts.
 	EditFiles func(dir string)
 	// ManagementGossip moves gossip from the uplinks to the management link. It needs NoMonitor, and excludes AtOnce.
@@ -102,7 +105,7 @@ func StartDeployment(tb testing.TB, d Deployment) *Network {
 	}
 	if !d.AtOnce {
 		for _, node := range Nodes() {
-			n.Node(node).Must("sh", "/lab/files/boot.sh", "node")
+			n.bootNode(node, d.Releases[node])
 			if d.ManagementGossip {
 				n.Node(node).Must("nft", "add rule inet filter input ip saddr 10.8.0.0/24 accept")
 			}
@@ -110,6 +113,17 @@ func StartDeployment(tb testing.TB, d Deployment) *Network {
 	}
 	n.AwaitServicesAtHome()
 	return n
+}
+
+// bootNode starts a node's programs. Its rhid is that of a released commit, if one is given.
+func (n *Network) bootNode(name, release string) {
+	n.tb.Helper()
+	node := n.Node(name)
+	boot := "sh /lab/files/boot.sh node"
+	if release != "" {
+		boot = "PATH=" + filepath.Dir(node.InstallRelease(release)) + ":$PATH " + boot
+	}
+	node.Must("sh", "-c", boot)
 }
 
 // Nodes returns the nodes. They are the main nodes of atm, pos, counter and esign, in that order.
@@ -148,6 +162,15 @@ func (n *Network) AwaitServicesAtHome() {
 func (n *Network) ReloadHAProxy(node string) {
 	n.tb.Helper()
 	n.Node(node).Must("sh", "-c", "haproxy -D -f /etc/haproxy/haproxy.cfg -sf $(pgrep -n -x haproxy)")
+}
+
+// RestartHAProxy stops a node's HAProxy, which closes its connections, and starts it again.
+func (n *Network) RestartHAProxy(name string) {
+	n.tb.Helper()
+	node := n.Node(name)
+	node.SignalAll("haproxy", syscall.SIGTERM)
+	n.WaitFor("the exit of HAProxy on "+name, 10*time.Second, func() bool { return len(node.Pids("haproxy")) == 0 })
+	node.Must("haproxy", "-D", "-f", "/etc/haproxy/haproxy.cfg")
 }
 
 func start(tb testing.TB, protocol Protocol, generated string, options lab.Options) *Network {

@@ -17,10 +17,10 @@ func startDeployment(t *testing.T, d banklab.Deployment) *bank {
 	t.Helper()
 	d.NoMonitor = true
 	n := banklab.StartDeployment(t, d)
-	n.Node("srv-bj").ServeBackend(9000)
+	servers := n.Node("srv-bj").ServeBackend(9000)
 	n.Node("srv-sh").ServeBackend(9000)
 	n.AwaitServicesAtHome()
-	return &bank{Cluster: labcluster.Join(t, n.Lab, banklab.Nodes()...), t: t, client: n.Node("client-bj"), network: n}
+	return &bank{Cluster: labcluster.Join(t, n.Lab, banklab.Nodes()...), t: t, client: n.Node("client-bj"), network: n, servers: servers[0]}
 }
 
 // branch is a client that opens ten connections a second to the service atm.

@@ -50,6 +50,7 @@ type bank struct {
 	t       *testing.T
 	client  *lab.Node
 	network *banklab.Network // nil unless it is the reference deployment
+	servers *lab.Server      // Beijing's, if startDeployment has started them
 }
 
 func startBank(t *testing.T, editHAProxy func(string) string) *bank {
