@@ -74,6 +74,9 @@ type Desired struct {
 	Peers []Peer
 	// VIPs must include those with an empty chain: tunnelled packets for any other address are reset.
 	VIPs []VIP
+	// Remote names the peers in other sites. A WAN may be silent for a moment, so these stay in their chains for longer
+	// without an answer.
+	Remote []string
 }
 
 // Status is a snapshot. Its slices and maps are shared and must not be modified.

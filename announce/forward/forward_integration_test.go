@@ -72,7 +72,7 @@ func TestClientsAreResetInsteadOfHanging(t *testing.T) {
 	n.changeVIPs("c", "add")
 
 	t.Log("it no longer keeps connections for them")
-	n.set("c", Desired{n.desired.Peers, []VIP{{Prefix: netip.MustParsePrefix("10.254.0.1/32")}}})
+	n.set("c", Desired{Peers: n.desired.Peers, VIPs: []VIP{{Prefix: netip.MustParsePrefix("10.254.0.1/32")}}})
 	n.wantReset(alsoAtC)
 	n.set("c", n.desired)
 
@@ -82,6 +82,29 @@ func TestClientsAreResetInsteadOfHanging(t *testing.T) {
 	n.wantReset(atDeadC)
 	n.Unblackhole("router:eth3")
 	n.waitForPeers()
+}
+
+func TestGapOfTheWANResetsNothing(t *testing.T) {
+	t.Parallel()
+	n := newNetwork(t, underlay4)
+	n.desired.Remote = []string{"a"}
+	conns := n.startForwarding().connect(5)
+	n.route("b")
+	n.Node("router").Must("nft", `table ip line { set silent { type inet_service; flags timeout; }
+		chain forward { type filter hook forward priority 0; udp dport @silent drop; }; }`)
+	n.keepBusy(conns, func() {
+		for range 3 {
+			n.Node("router").Must("nft", fmt.Sprintf("add element ip line silent { %d timeout 1s }", DefaultPort))
+			time.Sleep(2 * time.Second)
+		}
+	})
+	if log := n.agents["b"].Output(); strings.Contains(log, "peer=a answers=false") {
+		t.Errorf("b evicted a during a gap:\n%s", log)
+	}
+
+	t.Log("a silence that lasts still ends the connections")
+	n.Blackhole("router:eth1")
+	n.wantReset(conns)
 }
 
 func TestFaultsAreFoundAtRest(t *testing.T) {
@@ -264,7 +287,7 @@ func TestOnlyPeersCanUseTheTunnel(t *testing.T) {
 		// Host c keeps a working tunnel and its rules, but leaves a's cluster.
 		n.agents["b"].Kill()
 		n.agents["c"].Kill()
-		n.set("a", Desired{n.desired.Peers[:2], n.desired.VIPs})
+		n.set("a", Desired{Peers: n.desired.Peers[:2], VIPs: n.desired.VIPs})
 		for _, conn := range conns {
 			fmt.Fprint(conn, "\n")
 			_ = conn.SetDeadline(time.Now().Add(150 * time.Millisecond))

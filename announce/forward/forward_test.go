@@ -78,6 +78,8 @@ func TestLivenessCountsUnansweredProbes(t *testing.T) {
 	}{
 		{liveness{unanswered: maxUnanswered - 1}, PeerStatus{Answers: true}},
 		{liveness{unanswered: maxUnanswered, unansweredLarge: maxUnanswered}, PeerStatus{Probed: true}},
+		{liveness{remote: true, unanswered: maxUnansweredRemote - 1}, PeerStatus{Answers: true}},
+		{liveness{remote: true, unanswered: maxUnansweredRemote}, PeerStatus{Probed: true}},
 		{liveness{replied: true, unansweredLarge: maxUnanswered}, PeerStatus{Answers: true, Probed: true, DropsFragments: true}},
 	} {
 		test.state.updateStatus()
@@ -88,8 +90,17 @@ func TestLivenessCountsUnansweredProbes(t *testing.T) {
 }
 
 func TestDeadMemberIsNoticedAsEarlyAtRest(t *testing.T) {
-	for _, resting := range []bool{false, true} {
-		member := &liveness{inChain: true, replied: true, status: PeerStatus{Answers: true, Probed: true}}
+	for _, test := range []struct {
+		resting, remote bool
+		want            time.Duration
+	}{
+		{false, false, 800 * time.Millisecond},
+		{true, false, 800 * time.Millisecond},
+		{false, true, 2 * time.Second},
+		{true, true, 2 * time.Second},
+	} {
+		resting := test.resting
+		member := &liveness{inChain: true, remote: test.remote, replied: true, status: PeerStatus{Answers: true, Probed: true}}
 		p := &prober{log: slog.New(slog.DiscardHandler), resting: resting, peers: map[[6]byte]*liveness{{}: member}}
 		if p.judgePeers(); p.slow != resting {
 			t.Errorf("resting %t: slow is %t", resting, p.slow)
@@ -106,8 +117,8 @@ func TestDeadMemberIsNoticedAsEarlyAtRest(t *testing.T) {
 			}
 			p.judgePeers()
 		}
-		if silence != 800*time.Millisecond {
-			t.Errorf("resting %t: the member left after %s", resting, silence)
+		if silence != test.want {
+			t.Errorf("resting %t, remote %t: the member left after %s, want %s", resting, test.remote, silence, test.want)
 		}
 	}
 }

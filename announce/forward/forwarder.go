@@ -47,7 +47,7 @@ func New(options Options) *Forwarder {
 // Set replaces the desired state with a copy of desired. It does not block.
 // The first call atomically replaces an earlier process's rules, so it must be complete too.
 func (f *Forwarder) Set(desired Desired) {
-	desired = Desired{Peers: slices.Clone(desired.Peers), VIPs: slices.Clone(desired.VIPs)}
+	desired = Desired{Peers: slices.Clone(desired.Peers), VIPs: slices.Clone(desired.VIPs), Remote: slices.Clone(desired.Remote)}
 	for i, vip := range desired.VIPs {
 		desired.VIPs[i].Chain = slices.Sorted(slices.Values(vip.Chain))
 		desired.VIPs[i].Skip = maps.Clone(vip.Skip)
@@ -60,7 +60,8 @@ func (f *Forwarder) Set(desired Desired) {
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.desired != nil && slices.Equal(f.desired.Peers, desired.Peers) && slices.EqualFunc(f.desired.VIPs, desired.VIPs, sameVIP) {
+	samePeers := f.desired != nil && slices.Equal(f.desired.Peers, desired.Peers) && slices.Equal(f.desired.Remote, desired.Remote)
+	if samePeers && slices.EqualFunc(f.desired.VIPs, desired.VIPs, sameVIP) {
 		return
 	}
 	f.desired = &desired

@@ -6,6 +6,10 @@ const (
 	probeInterval    = 100 * time.Millisecond
 	largeProbeRounds = 3 // every third round includes a full-size probe
 	maxUnanswered    = 7
+	// maxUnansweredRemote replaces maxUnanswered for a peer in another site, which so leaves the chains after 2 s of silence.
+	// A WAN can be silent for a second while its carrier switches paths. The packets that are forwarded meanwhile are lost,
+	// and TCP repeats them. If the peer had left the chains, this host would answer them with a reset.
+	maxUnansweredRemote = 19
 
 	// restInterval is the time between two rounds at rest. Those rounds probe the members of the chains.
 	restInterval = 250 * time.Millisecond
@@ -22,6 +26,7 @@ type liveness struct {
 	unanswered, unansweredLarge int
 	replied                     bool
 	inChain                     bool // some VIP's chain has the peer
+	remote                      bool // the peer is in another site
 	status                      PeerStatus
 
 	largeSize     int  // the size of the last large probe
@@ -105,7 +110,11 @@ func (l *liveness) judgeLargeProbe(full, unfragmented int) {
 
 func (l *liveness) updateStatus() (changed bool) {
 	old := l.status
-	answers := l.unanswered < maxUnanswered
+	limit := maxUnanswered
+	if l.remote {
+		limit = maxUnansweredRemote
+	}
+	answers := l.unanswered < limit
 	l.status = PeerStatus{Answers: answers, Probed: l.replied || !answers, DropsFragments: answers && l.unansweredLarge >= maxUnanswered}
 	if l.status.DropsFragments {
 		l.status.MaxPacket = l.search.result()

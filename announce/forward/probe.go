@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"log/slog"
+	"slices"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -82,13 +83,14 @@ func (p *prober) close() {
 	}
 }
 
-func (p *prober) setPeers(endpoints map[string]endpoint) {
+func (p *prober) setPeers(endpoints map[string]endpoint, remote []string) {
 	peers := make(map[[6]byte]*liveness, len(endpoints))
 	for _, endpoint := range endpoints {
 		state := p.peers[endpoint.mac]
 		if state == nil || state.peer != endpoint.Peer {
 			state = newLiveness(endpoint.Peer)
 		}
+		state.remote = slices.Contains(remote, endpoint.Name)
 		peers[endpoint.mac] = state
 	}
 	p.peers = peers

@@ -99,7 +99,7 @@ func (r *reconciler) apply(desired Desired, status *Status) error {
 		return err
 	}
 	endpoints, warnings := newEndpoints(r.options.Self, desired.Peers, assignedGateways(entries))
-	r.prober.setPeers(endpoints)
+	r.prober.setPeers(endpoints, desired.Remote)
 	r.prober.setChains(desired.VIPs)
 	r.prober.sendFailed = false
 	status.Peers = r.prober.statuses()
@@ -134,7 +134,7 @@ func (r *reconciler) apply(desired Desired, status *Status) error {
 
 func (r *reconciler) remove() error {
 	r.prober.close()
-	r.prober.setPeers(nil)
+	r.prober.setPeers(nil, nil)
 	// A host that never forwarded is not asked for its tables: that would load the nftables module.
 	if link, err := findDevice(); link == nil && r.tables.installed == nil {
 		return err

@@ -17,6 +17,9 @@ func (m *Model) DesiredForwarding(chains map[string][]string) forward.Desired {
 	for i := range m.Config.Nodes {
 		n := &m.Config.Nodes[i]
 		desired.Peers = append(desired.Peers, forward.Peer{Name: n.Name, Address: n.Address})
+		if n.Site != m.Self.Site {
+			desired.Remote = append(desired.Remote, n.Name)
+		}
 	}
 	for _, s := range m.Services {
 		if chain, keeps := chains[s.Name]; keeps {
