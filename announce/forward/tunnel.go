@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"net"
 	"net/netip"
 	"slices"
@@ -44,6 +45,7 @@ func ensureDevice(options Options, overlay, underlay vrf.Device) (netlink.Link, 
 		LinkAttrs: netlink.NewLinkAttrs(),
 		VxlanId:   int(options.VNI), Port: int(options.Port), SrcAddr: options.Self.Address.AsSlice(), UDPCSum: true, VtepDevIndex: lower,
 	}
+	wanted.PortLow, wanted.PortHigh = options.sourcePorts()
 	wanted.Name = Device
 	wanted.HardwareAddr = mac[:]
 	wanted.MTU = deviceMTU
@@ -59,7 +61,8 @@ func ensureDevice(options Options, overlay, underlay vrf.Device) (netlink.Link, 
 		}
 		sameTunnel := existing.VxlanId == wanted.VxlanId && existing.Port == wanted.Port && existing.SrcAddr.Equal(wanted.SrcAddr)
 		sameVRFs := existing.MasterIndex == overlay.Index && existing.VtepDevIndex == lower
-		if sameTunnel && sameVRFs && bytes.Equal(existing.HardwareAddr, mac[:]) {
+		samePorts := existing.PortLow == wanted.PortLow && existing.PortHigh == wanted.PortHigh
+		if sameTunnel && samePorts && sameVRFs && bytes.Equal(existing.HardwareAddr, mac[:]) {
 			return link, configureDevice(link)
 		}
 		if err := netlink.LinkDel(link); err != nil {
@@ -70,6 +73,15 @@ func ensureDevice(options Options, overlay, underlay vrf.Device) (netlink.Link, 
 		return nil, err
 	}
 	return wanted, configureDevice(wanted)
+}
+
+// sourcePorts returns the range of the tunnel's source ports, whose end is excluded. It has only the tunnel's own port, so
+// that connection tracking sees one answered flow for each peer, which the probes keep alive. By default Linux chooses a
+// port for each inner connection. Each would need an entry of its own, and a host with a full table would drop them all.
+// Exempting the tunnel from tracking would instead break the firewalls that admit it with "ct state new".
+func (o Options) sourcePorts() (low, high int) {
+	low = min(int(o.Port), math.MaxUint16-1) // The end must be a port too.
+	return low, low + 1
 }
 
 // ensureLowerDevice returns the index of the device that selects the VRF of the tunnel's own packets. A VRF device cannot
