@@ -92,6 +92,7 @@ func (d *deployment) runWeek() {
 
 	d.step("the gateway loses its power", d.powerGatewayOff)
 	d.step("the gateway loses its routes", d.stopGatewaysRouting)
+	d.step("the line between the sites has gaps", func() { d.sufferLineGaps(gapsInWeek) })
 	d.step("an old appliance announces a VIP", d.announceFromAppliance)
 	d.step("a site is lost and returns", d.loseSite)
 	d.step("a node is restored with an old gossip key", d.restoreWithOldKey)
