@@ -42,6 +42,7 @@ func deploymentFaults() []deploymentFault {
 		{"a killed rhid", func(r *trial) time.Duration { return r.timeTakeover(r.killDaemon) }},
 		{"a silent host", func(r *trial) time.Duration { return r.timeTakeover(r.silenceHost) }},
 		{"the reset of retained connections", (*trial).timeReset},
+		{"a lost site", (*trial).timeLostSite},
 	}
 }
 
@@ -91,14 +92,19 @@ func runTrial(t *testing.T, network *banklab.Network, service int, fault deploym
 
 // awaitService waits until a node has served all new connections for a second, and returns when that began.
 func (r *trial) awaitService(node *lab.Node) (since time.Time) {
-	r.WaitFor("clients at "+node.Name, time.Minute, func() bool {
+	return r.awaitServiceAt(node.Name)
+}
+
+// awaitServiceAt is awaitService for any node whose name has a prefix.
+func (r *trial) awaitServiceAt(prefix string) (since time.Time) {
+	r.WaitFor("clients at "+prefix, time.Minute, func() bool {
 		periods := labcluster.Periods(r.client.Attempts())
 		if len(periods) == 0 {
 			return false
 		}
 		last := periods[len(periods)-1]
 		since = last.From
-		return last.Server == node.Name && last.Length() >= time.Second
+		return strings.HasPrefix(last.Server, prefix) && last.Length() >= time.Second
 	})
 	return since
 }
@@ -109,6 +115,27 @@ func (r *trial) timeTakeover(inject func() (repair func())) time.Duration {
 	began := time.Now()
 	took := r.awaitService(r.standby).Sub(began)
 	repair()
+	return took
+}
+
+// timeLostSite returns the time from the silence of both routers of the main node's site until the other site serves.
+func (r *trial) timeLostSite() time.Duration {
+	routers, otherSite := []string{"tor-bj", "tor-bj2"}, "lb-sh-"
+	if strings.HasPrefix(r.main.Name, otherSite) {
+		routers, otherSite = []string{"tor-sh", "tor-sh2"}, "lb-bj-"
+	}
+	for _, router := range routers {
+		r.Node(router).Must("nft", `table inet lost { chain in { type filter hook prerouting priority 0; policy drop; }
+			chain out { type filter hook postrouting priority 0; policy drop; }; }`)
+	}
+	began := time.Now()
+	took := r.awaitServiceAt(otherSite).Sub(began)
+	for _, router := range routers {
+		r.Node(router).Must("nft", "delete table inet lost")
+	}
+	for _, router := range routers {
+		r.AwaitWAN(router)
+	}
 	return took
 }
 
