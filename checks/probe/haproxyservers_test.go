@@ -49,7 +49,8 @@ func TestHAProxyWatchesServers(t *testing.T) {
 		}
 		p := haproxyProbe{haproxyReader: &haproxyReader{}, haproxyOptions: &tt.options}
 		res := p.judge(t.Context(), b, &b.sum)
-		if diff := cmp.Diff(tt.want, outcome{res.OK, res.Confirmed, res.OnBackups, res.Inconclusive, res.ServersFailing, res.AllServersSilent}); diff != "" {
+		got := outcome{res.OK, res.Confirmed, res.OnBackups, res.Inconclusive, res.ServersFailing, res.AllServersSilent}
+		if diff := cmp.Diff(tt.want, got); diff != "" {
 			t.Errorf("%s: %s\n%s", name, res.Detail, diff)
 		}
 	}

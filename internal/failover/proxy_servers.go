@@ -45,7 +45,7 @@ type proxyServers struct {
 // Without this rule, the service would move to a node that has not yet noticed the same failure, or leave its site when the gateway fails
 // over.
 //
-// Scripts: site-loses-its-servers, shared-servers-fail, servers-go-with-the-gateway.
+// Scripts: site-loses-its-servers, shared-servers-fail, servers-go-with-the-gateway, standbys-lose-servers-and-gossip.
 func (s *service) awaitsOtherProxies(result health.Result) bool {
 	servers := &s.servers
 	node := s.view.Node // The service's own clock stands still between evaluations.

@@ -206,6 +206,17 @@ func (s *Script) actOnProxy(verb string, a *action) {
 	}
 }
 
+func (s *Script) losePackets(a *action) {
+	share, err := strconv.ParseFloat(a.next(), 64)
+	a.check(err)
+	a.during(func(on bool) {
+		s.World.Loss = 0
+		if on {
+			s.World.Loss = share
+		}
+	})
+}
+
 func (s *Script) actOnNetwork(verb string, a *action) {
 	switch w := s.World; verb {
 	case "drop-session":
@@ -228,14 +239,7 @@ func (s *Script) actOnNetwork(verb string, a *action) {
 	case "strangers":
 		w.SetStranger(Stranger(a.oneOf([]string{string(Monitor), string(Scanners)})), a.on)
 	case "lose-packets":
-		share, err := strconv.ParseFloat(a.next(), 64)
-		a.check(err)
-		a.during(func(on bool) {
-			w.Loss = 0
-			if on {
-				w.Loss = share
-			}
-		})
+		s.losePackets(a)
 	case "lose-way-back":
 		a.during(w.LoseWayBack)
 	case "syn-flood":

@@ -17,7 +17,8 @@ import (
 
 const knownFile = "testdata/matrix/known-failures.txt"
 
-const knownHeader = `# The cases that break a guarantee today, by kind. A test fails if another case fails, if one of these passes, or if it grows.
+const knownHeader = `# The cases that break a guarantee today, by kind.
+# A test fails if another case fails, if one of these passes, or if it grows.
 # The number after a world is the failure's size, if that is more than 1.
 # maintainers/simulator.md explains the format, and how to run a case or update this file.
 `

@@ -71,7 +71,8 @@ func ordinaryEvents(nodes []string) []ordinaryEvent {
 
 // ordinaryCases has each event with one active node and with one in each site, with both protocols, and with busy and quiet clients.
 func ordinaryCases() (cases []*matrixCase) {
-	for _, world := range withBothProtocols(clusterKind{"reference", setup{}}, clusterKind{"reference-per-site", setup{Service: "scope: site"}}) {
+	worlds := withBothProtocols(clusterKind{"reference", setup{}}, clusterKind{"reference-per-site", setup{Service: "scope: site"}})
+	for _, world := range worlds {
 		for _, event := range ordinaryEvents(world.nodes()) {
 			// If the other site announces too, the routers themselves take the clients there while a LAN has no routes.
 			isRerouted := event.policy == HostOSPF && world.Service != ""
