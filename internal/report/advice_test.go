@@ -114,7 +114,7 @@ func TestLostSiteIsNamed(t *testing.T) {
 	} {
 		s, r := pair(config.Service{}, cluster.ServiceState{}, cluster.ServiceState{})
 		s.Services = []Service{*r}
-		s.Model = &model.Model{Self: config.Node{Name: "b1"}}
+		s.Model = &model.Model{Self: config.Node{Name: "b1"}, Config: &config.Config{}}
 		s.View = &cluster.View{Certainty: cluster.Isolated}
 		for name := range strings.FieldsSeq(dead) {
 			s.View.Nodes = append(s.View.Nodes, cluster.NodeView{Node: cluster.Node{Name: name, Site: name[:1]}, Liveness: cluster.Dead})

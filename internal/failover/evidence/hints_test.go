@@ -161,7 +161,7 @@ func TestHintAboutASilentPeer(t *testing.T) {
 		when("… or has replaced it", abstains, remote, announces("a2"), says("a2", noRoute)),
 		when("… if probes can tell", abstains, announces("b1"), dies("b1")),
 		when("… which service probes can", seen, announces("b1"), connect(), dies("b1")),
-		when("… and only with BGP", abstains, with(viaKernel), remote),
+		when("… also with OSPF", seen, with(viaKernel), remote),
 	)
 }
 
