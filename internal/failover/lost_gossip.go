@@ -72,7 +72,7 @@ func (s *service) defersToUnheardNode() bool {
 //
 // This rule applies to a node that keeps its route although it has failed, and to a node that is elected although it has stepped down and
 // serves nobody. Such a node withdraws if an unheard candidate reports in its routed answers that it can serve. The node relies on that
-// report, because gossip does not bring it the candidate's fitness.
+// report, because gossip does not bring it the candidate's fitness. Nor does a failed node announce anew while its probes reach another host.
 //
 // Without this rule, the route of a failed node would draw clients that the unheard node could serve.
 //
@@ -81,7 +81,8 @@ func (s *service) leavesToUnheardNode(d *services.Decision) bool {
 	electedInVain := d.Verdict == services.Announce && s.attempts.SteppedDown() && !s.attempts.Serves
 	lastResort := d.Degraded || electedInVain
 	unheardButAble := func(c services.Candidate) bool { return !c.Alive && s.evidence.SaysAble(c.Node) }
-	return lastResort && slices.ContainsFunc(d.Candidates, unheardButAble)
+	drawsClientsAway := d.Degraded && !s.act.Announcing() && s.view.HasUnheardCandidate() && s.evidence.LeadsToAnotherHost()
+	return drawsClientsAway || (lastResort && slices.ContainsFunc(d.Candidates, unheardButAble))
 }
 
 // unheardPeerStillServes decides whether a takeover from an unheard node waits beyond `witness_hold`.
