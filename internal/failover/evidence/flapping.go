@@ -29,7 +29,7 @@ const (
 //
 // The loss is confirmed if the earlier losses that were shorter than loss_time add up to seven times loss_time (14 s). That sum is cleared
 // after GapMemory (30 s) without a loss, or when a standby finds that its own link is the cause. A gap of up to a second on the line
-// between the sites is not added, because TCP bridges it.
+// between the sites is not added, because TCP bridges it, unless the line has worked for only a second before it.
 //
 // Without this rule, a fault that occurs for one second in every two would never move the service, or page anybody.
 //
@@ -42,6 +42,10 @@ func (j judge) keepsRecurring(vip netip.Prefix) bool {
 	isLostWithGossip := path.EverAnswered && path.RouteLost() && j.view.HasUnheardCandidate() && !j.net.OwnProbesDropped(vip)
 	isLost := verdict.credible || isLostWithGossip
 	gaps := &verdict.briefLosses
+	if path.IsLost() && !verdict.answeredSince.IsZero() {
+		verdict.followsClosely = j.view.Now.Sub(verdict.answeredSince) < timing.LinePause
+	}
+	j.view.TrackSince(&verdict.answeredSince, !path.IsLost())
 	if j.wasLineGap(vip) {
 		gaps.Ignore()
 	}
@@ -61,10 +65,11 @@ func (j judge) keepsRecurring(vip netip.Prefix) bool {
 }
 
 // wasLineGap reports whether the latest loss of a VIP's probes has ended within a second, and has come with a silence of the whole other
-// site that answers them. The briefest losses end before that silence is known, so they all count if the route there is not new.
+// site that answers them. The briefest losses end before that silence is known, so they all count if the route there is not new, and a
+// site peer of the announcer can judge them better.
 func (s *Service) wasLineGap(vip netip.Prefix) bool {
 	path := s.path(vip)
-	if path == nil || path.IsLost() || s.view.Now.Sub(path.LostAt) > timing.LineGap {
+	if path == nil || path.IsLost() || s.view.Now.Sub(path.LostAt) > timing.LineGap || s.lossVerdicts[vip].followsClosely {
 		return false
 	}
 	return slices.ContainsFunc(path.LastReached, func(node string) bool {
@@ -72,7 +77,18 @@ func (s *Service) wasLineGap(vip netip.Prefix) bool {
 			return false
 		}
 		isTooBrief := s.view.Now.Sub(path.LostAt) < timing.LossConfirm && s.view.Now.Sub(s.facts.Peer(node).ExportedSince) > s.stallTime()
-		return isTooBrief || s.net.Lines[s.view.Node.SiteOf(node)].WasSilentAfter(path.LostAt)
+		return (isTooBrief && s.hasSitePeer(node)) || s.net.Lines[s.view.Node.SiteOf(node)].WasSilentAfter(path.LostAt)
+	})
+}
+
+// hasSitePeer reports whether another candidate runs in a peer's site.
+func (s *Service) hasSitePeer(node string) bool {
+	return slices.ContainsFunc(s.view.Model.Conf.Order, func(name string) bool {
+		other := s.view.Node.Peer(name)
+		if other == nil || name == node || other.Site != s.view.Node.SiteOf(node) {
+			return false
+		}
+		return other.Liveness == cluster.Alive || s.view.Now.Sub(other.Since) < s.lossTime()
 	})
 }
 

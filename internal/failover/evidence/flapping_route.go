@@ -39,7 +39,7 @@ func (s *Service) RouteKeepsFailing(isSoleActive bool) (since time.Time) {
 	if !s.view.Within(series.lastAt, timing.GapMemory) {
 		*series = diversions{observers: series.observers}
 	}
-	if !isSoleActive || s.lanGaps.HasAny() {
+	if !isSoleActive || s.lanGaps.HasAny() || slices.ContainsFunc(s.view.VIPs(), s.lanRoutesChangedLately) {
 		series.observers = nil
 	} else if s.trackObservers() && s.view.Now.Sub(series.lastAt) > timing.RecoveryNoticed {
 		series.count++

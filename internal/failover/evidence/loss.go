@@ -34,6 +34,9 @@ type lossVerdict struct {
 	foreign foreignVerdict
 	gateway gatewayVerdict
 
+	answeredSince  time.Time // since when the probes have not been lost
+	followsClosely bool      // The latest loss began less than LinePause after the one before.
+
 	briefLosses timing.Gaps
 	recurs      bool // The brief losses have added up to their limit (see keepsRecurring), and the probes are lost again.
 	recurrence  sign

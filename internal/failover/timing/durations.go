@@ -69,6 +69,8 @@ const (
 	GapMemory = 30 * time.Second
 	// LineGap is how long this node's probes can be reported lost when the line between the sites has been silent for one second.
 	LineGap = time.Second - LossNoticed + 250*time.Millisecond
+	// LinePause separates a line that has a gap now and then from one that fails half of the time. It includes the time to notice a loss.
+	LinePause = 2 * time.Second
 	// MoveMemory is how long a node remembers an indirect sign of a fault, in order to recognise it at the next announcer.
 	MoveMemory = 10 * time.Minute
 	// OutagePause is how long a service that keeps failing must work before its alarm ends.
