@@ -96,8 +96,8 @@ func TestDeadMemberIsNoticedAsEarlyAtRest(t *testing.T) {
 	}{
 		{false, false, 800 * time.Millisecond},
 		{true, false, 800 * time.Millisecond},
-		{false, true, 2 * time.Second},
-		{true, true, 2 * time.Second},
+		{false, true, 1400 * time.Millisecond},
+		{true, true, 1400 * time.Millisecond},
 	} {
 		resting := test.resting
 		member := &liveness{inChain: true, remote: test.remote, replied: true, status: PeerStatus{Answers: true, Probed: true}}

@@ -6,10 +6,11 @@ const (
 	probeInterval    = 100 * time.Millisecond
 	largeProbeRounds = 3 // every third round includes a full-size probe
 	maxUnanswered    = 7
-	// maxUnansweredRemote replaces maxUnanswered for a peer in another site, which so leaves the chains after 2 s of silence.
+	// maxUnansweredRemote replaces maxUnanswered for a peer in another site, which so leaves the chains after 1.4 s of silence.
 	// A WAN can be silent for a second while its carrier switches paths. The packets that are forwarded meanwhile are lost,
 	// and TCP repeats them. If the peer had left the chains, this host would answer them with a reset.
-	maxUnansweredRemote = 19
+	// A longer wait would miss the third retransmission of a client, and so delay its reset until the fourth, after 3 s.
+	maxUnansweredRemote = 13
 
 	// restInterval is the time between two rounds at rest. Those rounds probe the members of the chains.
 	restInterval = 250 * time.Millisecond
