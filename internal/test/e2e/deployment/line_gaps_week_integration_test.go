@@ -10,6 +10,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"rhid/internal/api/control"
 	"rhid/internal/audit/journal"
 	"rhid/internal/test/hostlab"
 	"rhid/internal/test/lab"
@@ -27,8 +28,6 @@ const (
 	// carrierMultiplier is the one that docs/getting-started/design.md asks the network team for.
 	carrierMultiplier = 5
 	defaultMultiplier = 3
-	// lineWarningLimit is how long a warning about the line may outlast its last gap.
-	lineWarningLimit = 6 * time.Minute
 )
 
 // TestGapsBetweenSites is the long form of the week's step, on a line with delay.
@@ -72,6 +71,9 @@ func (d *deployment) sufferLineGaps(count int) {
 		time.Sleep(time.Until(began.Add(time.Duration(i+1) * gapPeriod)))
 	}
 	d.logf("after the last gap:\n%s", d.Hosts[operatorHost].Ask("rhid status"))
+	if !d.hasAlarm(operatorHost, control.AlarmLineUnstable) {
+		d.T.Error("no warning names the line")
+	}
 	time.Sleep(pageWait)
 
 	if diff := cmp.Diff(downEvents, d.network.SiteLinesDownEvents()); diff != "" {
@@ -87,13 +89,6 @@ func (d *deployment) sufferLineGaps(count int) {
 
 	d.Enter(operatorHost, "rhid switch atm --auto", hostlab.AnyOutput)
 	d.Enter(operatorHost, "rhid failback --wait 2m", hostlab.AnyOutput)
-	if !d.T.Failed() {
-		took, _ := lab.Poll(lineWarningLimit, func() bool { // The judge reports an alarm that remains.
-			time.Sleep(time.Second)
-			return len(d.Hosts[operatorHost].Status().Alarms) == 0
-		})
-		d.logf("waited %v for the end of the alarms", took)
-	}
 }
 
 func (d *deployment) expectNoCriticalAlarm(nodes ...string) {
