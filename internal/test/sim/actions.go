@@ -217,6 +217,18 @@ func (s *Script) losePackets(a *action) {
 	})
 }
 
+func (s *Script) filterRoutes(a *action) {
+	router := a.oneOf(s.World.routers)
+	hosts := a.hosts()
+	vip := netip.Prefix{}
+	if len(a.args) > 0 {
+		var err error
+		vip, err = netip.ParsePrefix(a.next() + "/32")
+		a.check(err)
+	}
+	each(hosts, func(h *Host) { s.World.Filter(router, h, vip, a.on) })
+}
+
 func (s *Script) actOnNetwork(verb string, a *action) {
 	switch w := s.World; verb {
 	case "drop-session":
@@ -247,15 +259,7 @@ func (s *Script) actOnNetwork(verb string, a *action) {
 	case "drop-service-probes":
 		w.DropServiceProbes(a.on)
 	case "filter":
-		router := a.oneOf(w.routers)
-		hosts := a.hosts()
-		vip := netip.Prefix{}
-		if len(a.args) > 0 {
-			var err error
-			vip, err = netip.ParsePrefix(a.next() + "/32")
-			a.check(err)
-		}
-		each(hosts, func(h *Host) { w.Filter(router, h, vip, a.on) })
+		s.filterRoutes(a)
 	case "backdoor":
 		router := a.oneOf(w.routers)
 		each(a.hosts(), func(h *Host) { w.Backdoor(router, h, a.on) })
