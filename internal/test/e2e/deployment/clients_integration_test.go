@@ -75,6 +75,14 @@ func (d *deployment) startClients(all ...bankService) {
 	}
 }
 
+// startFirstClients begins to judge the production page's services, once they are on their main nodes. The setup starts rhid seconds after
+// the hosts' OSPF, so the proxies may find their servers one by one, and the first that does serves until the fail-back.
+func (d *deployment) startFirstClients() {
+	d.startClients(atm, pos, counter, esign)
+	d.awaitServicesAtHome()
+	d.judgedUntil = time.Now()
+}
+
 func (d *deployment) stopClients(name string) {
 	s := d.service(name)
 	if s == nil {

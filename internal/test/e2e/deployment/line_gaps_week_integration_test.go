@@ -40,7 +40,7 @@ func TestGapsBetweenSites(t *testing.T) {
 			d.network.DelaySiteLines(lineDelay)
 			d.follow(d.setupSteps())
 			d.logf("the line: %s", d.Must("tor-bj", "ping -q -c 5 -i 0.2 10.0.0.2 | tail -n 1"))
-			d.startClients(atm, pos, counter, esign)
+			d.startFirstClients()
 			d.judgeRest()
 			d.step("25 gaps", func() { d.sufferLineGaps(25) })
 		})

@@ -63,7 +63,7 @@ func TestProductionPage(t *testing.T) {
 			t.Parallel()
 			d := startFreshHosts(t, protocol, deb)
 			d.follow(d.setupSteps())
-			d.startClients(atm, pos, counter, esign)
+			d.startFirstClients()
 			d.verifyAsPrinted(d.page(productionPage))
 			if protocol == "OSPF" {
 				d.step("a proxy dies", d.killProxy)

@@ -19,7 +19,7 @@ func TestDeploymentUpgradesFromV08Release(t *testing.T) {
 	d.deliverPackage(testfile.Only(t, filepath.Join(hostlab.BuildPackages(t, "package"), "*.deb")))
 	before, after := d.cut(d.setupStepsOfRelease(lab.V08Release), routing)
 	d.follow(before + esignInEachSite + routing + after)
-	d.startClients(atm, pos, counter, esign)
+	d.startFirstClients()
 	d.step("upgrade", d.upgrade)
 	d.step("the pasted script after the upgrade", d.runPastedScript)
 	d.step("upgrade to servers in each site", d.changeToServersInEachSite)
