@@ -7,7 +7,6 @@ import (
 	"io/fs"
 	"net/netip"
 	"os"
-	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -124,17 +123,15 @@ func (d *recordedDeployment) startRouter(text string) {
 	labcluster.LoadFRRText(d.t, d.router, nil, text)
 }
 
-// startHostOSPF does what the recorded prepare-host.sh does, without systemd.
+// startHostOSPF does what `rhid prepare-host` does, without systemd.
 func (d *recordedDeployment) startHostOSPF(host *lab.Node, daemon, text string) {
 	d.t.Helper()
 	if daemon == "bird" {
 		startBIRDWith(host, text)
 		return
 	}
-	if script, err := fs.ReadFile(d.files, "prepare-host.sh"); err == nil {
-		for _, match := range regexp.MustCompile(`ExecStartPre=\+/bin/sh -ec '(.*)'`).FindAllSubmatch(script, -1) {
-			host.Must("sh", "-ec", string(match[1]))
-		}
+	for _, device := range d.config.Kernel.TierDevices {
+		host.Must("sh", "-ec", `ip link add "$0" type veth peer name "$0p"; ip link set "$0p" up; ip link set "$0" up`, device)
 	}
 	d.startOSPFDaemon(host)
 	labcluster.LoadFRRText(d.t, host, nil, text)
