@@ -72,8 +72,8 @@ func (s *service) defersToUnheardNode() bool {
 //
 // This rule applies to a node that keeps its route although it has failed, and to a node that is elected although it has stepped down and
 // serves nobody. Such a node withdraws if an unheard candidate reports in its routed answers that it can serve. The node relies on that
-// report, because gossip does not bring it the candidate's fitness. Nor does a failed node announce anew while its probes reach another
-// host.
+// report, because gossip does not bring it the candidate's fitness. A failed node also does not start to announce while its probes reach
+// another host.
 //
 // Without this rule, the route of a failed node would draw clients that the unheard node could serve.
 //
