@@ -283,7 +283,7 @@ func (l *ospfLab) deaths() (all []ospfFigure) {
 			limit = 8 * time.Second
 		}
 		note("data network cut, gossip intact, "+v.taken(), l.takeover(v, began), limit)
-		note("of that since the kernel lost the route, "+v.taken(), l.reaction(v, began), time.Second) // The manual says 0.75 s.
+		note("of that since the kernel lost the route, "+v.taken(), l.reaction(v, began), time.Second) // The manual says 0.9 s.
 	}
 	l.Heal("lb1:eth1")
 	began = time.Now()
