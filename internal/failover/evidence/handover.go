@@ -33,6 +33,7 @@ func (s *Service) ForHandover(own *Own, d *services.Decision, backUp bool, expor
 	e.Hidden = s.isHiddenByUnelected(d)
 	e.Successors = s.describeSuccessors(successors)
 	e.Propagation = s.propagationTime()
+	e.KeepsBeingCutOffSince = s.keepsBeingCutOffSince(d)
 	for _, vip := range s.view.VIPs() {
 		v := s.describeVIP(vip, successors)
 		// A drained or stopping backup does not count as a healthy peer here. If this node withdrew its backup route in favour of that peer, this

@@ -24,6 +24,9 @@ func (j judge) lossToBackUp(d *services.Decision, itsTurn bool, exportTimeout fu
 		return handover.Loss{VIP: j.vipForBackup(false)}
 	}
 	for _, vip := range j.view.VIPs() {
+		if j.lacksRouteInBriefCutOffs(d) {
+			return handover.Loss{VIP: vip, Position: j.standbysAhead(d, vip)}
+		}
 		holderLeaves := j.aboutToBeLost(d, vip, exportTimeout) || j.needsReplacement(d, vip)
 		if (holderLeaves || j.silentSinceColdStart(vip)) && j.routesSettled() {
 			return handover.Loss{VIP: vip, ColdStart: !holderLeaves, Position: j.standbysAhead(d, vip)}

@@ -38,6 +38,7 @@ type Service struct {
 
 	servers    serverLosses
 	diversions diversions
+	cutOffs    cutOffs
 
 	lanFault         cluster.LANFault
 	lanGaps          timing.Gaps
@@ -181,6 +182,7 @@ func (s *Service) Update(own *Own) Summary {
 	}
 	s.view.TrackSince(&s.UnreachableSince, s.countLosses()) // step 4
 	s.trackRepeatedOutages()
+	j.trackCutOffs()
 	for _, vip := range s.view.VIPs() {
 		j.judgeGateway(vip) // step 5
 	}

@@ -6,6 +6,7 @@ import (
 
 	"rhid/internal/failover/rank"
 	"rhid/internal/failover/timing"
+	"rhid/services"
 )
 
 // This file has the rules of a backup route: when a standby announces it, and with which rank. The function `needed` in guard.go decides
@@ -53,6 +54,30 @@ func (t *transition) becomeBackup(state State, cause string) {
 		t.routeLostAt = t.clock.Now
 	}
 	t.block(state, cause)
+}
+
+// keepsRouteBetweenCutOffs decides whether this node keeps its route although the successors are heard again.
+//
+// While the successors' site keeps being cut off, a route that this node has announced stays as a backup route. It has the rank of
+// outrankStaleRoute, so that this site's routers prefer it between the cut-offs too, and the other routers do not. An operator's command
+// that moves the service off this node ends that.
+//
+// Without this rule, this site's terminals would return to the successor after each cut-off, and be reset at the next.
+//
+// Script: uplink-keeps-failing.
+func (t *transition) keepsRouteBetweenCutOffs() bool {
+	since := t.in.Evidence.KeepsBeingCutOffSince
+	own := &t.in.Own
+	isWanted := !since.IsZero() && !t.in.Requests.Move.After(since)
+	isAble := own.MayBackUp && !own.Drained && !own.Useless && own.Hides.Node == ""
+	if !isWanted || !isAble || t.State.Verdict() == services.Withdraw {
+		return false
+	}
+	t.observe()
+	t.neededWith = Fingerprint{} // The route is tested again once the line is steady.
+	t.againstStale = true
+	t.block(Backup, "the active node's site keeps being cut off from this one")
+	return true
 }
 
 // trackStaleRoute decides whether a backup route has to compete with a stale route.

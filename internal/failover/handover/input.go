@@ -98,9 +98,12 @@ type Evidence struct {
 	Propagation time.Duration // how long a new route may take to carry traffic
 	// HealthyRouteSince is since when some healthy peer has announced; zero if none does.
 	HealthyRouteSince time.Time
-	Successors        Successors
-	Loss              Loss
-	Replacement       Replacement
+	// KeepsBeingCutOffSince is since when this site has needed a route again and again, because the successors' site keeps going silent. It
+	// is zero if that is not so.
+	KeepsBeingCutOffSince time.Time
+	Successors            Successors
+	Loss                  Loss
+	Replacement           Replacement
 }
 
 // Replacement describes how one backup takes the clients of another backup.

@@ -38,6 +38,9 @@ type transition struct {
 
 // notElected applies the rule of the current state to a node that can serve, but is not elected.
 func (t *transition) notElected() {
+	if t.keepsRouteBetweenCutOffs() {
+		return
+	}
 	switch t.State {
 	case Standby:
 		t.standby()

@@ -18,7 +18,7 @@ import (
 // This file compares what the matrix's cases cost the clients with the results of another engine; see scripts/compare-matrix.sh.
 
 var (
-	recordFlag  = flag.String("record", "", "write each case's waits and resets to this file, and do not check the known failures")
+	recordFlag  = flag.String("record", "", "write each case's waits and resets to this file, without a check of the known failures")
 	againstFlag = flag.String("against", "", "fail for each case whose waits or resets are worse than in this file, which -record has written")
 )
 

@@ -82,11 +82,14 @@ func TestMatrix(t *testing.T) {
 	if len(cases) == 0 {
 		t.Fatal("no case matches the flags")
 	}
-	if *recordFlag != "" {
+	if *recordFlag != "" && !*updateKnown {
 		runCases(t, cases, func(caseID, []Finding) bool { return true }).record(t, *recordFlag)
 		return
 	}
 	costs := runCases(t, cases, func(id caseID, findings []Finding) bool { return known.check(t, id, findings) })
+	if *recordFlag != "" {
+		costs.record(t, *recordFlag)
+	}
 	if *againstFlag != "" {
 		costs.compare(t, *againstFlag)
 	}
