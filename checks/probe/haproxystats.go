@@ -31,6 +31,8 @@ type haproxyRow struct {
 	http     bool   // false in TCP mode, which counts no responses
 	counters haproxyCounters
 
+	checkStatus string // the result of its latest health check
+
 	unchecked bool // up only because HAProxy assumes so until its first health check
 	failing   bool // still up, although its latest health check has failed
 	silent    bool // Its latest health check got no answer to its SYN.
@@ -202,7 +204,8 @@ func newHAProxyRow(rec []string, columns []string) (row haproxyRow, err error) {
 	tracksUnchecked := get("tracked") != "" && strings.HasPrefix(row.status, "UP 1/")
 	row.unchecked = (strings.HasPrefix(row.status, "UP") && strings.HasSuffix(get("check_status"), "INI")) || tracksUnchecked
 	row.failing = strings.HasPrefix(row.status, "UP ") && strings.Contains(row.status, "/") && !row.unchecked
-	row.silent = strings.HasSuffix(get("check_status"), "L4TOUT")
+	row.checkStatus = strings.Clone(get("check_status"))
+	row.silent = strings.HasSuffix(row.checkStatus, "L4TOUT")
 	// A slot waits for an address from DNS, or has been disabled from the start, so that it has never gone down.
 	// The address itself is not shown at the level "user".
 	row.spare = row.status == "MAINT (resolution)" || (row.status == "MAINT" && get("chkdown") == "0")
