@@ -78,3 +78,11 @@ func (l *loop) applyProbeEffects(effects *failover.Effects) {
 		l.d.state.PutJSON(pathsFile, effects.OpenPaths)
 	}
 }
+
+// RetestStandby implements control.Source.
+func (d *Daemon) RetestStandby(context.Context) error {
+	if d.standby != nil {
+		d.standby.Retest()
+	}
+	return nil
+}

@@ -27,6 +27,8 @@ type Source interface {
 	ReloadWith(ctx context.Context, r ReloadRequest) (ReloadResult, error)
 	// Confirm cancels the rollback of a reload.
 	Confirm(ctx context.Context, who string) error
+	// RetestStandby starts a round of this node's standby probes.
+	RetestStandby(ctx context.Context) error
 	RecordRollout(ctx context.Context, r RolloutRecord) error
 	Intend(ctx context.Context, i Intent) error
 	Foresee(ctx context.Context, failures []string) (services.Outlook, error)

@@ -57,7 +57,7 @@ func (s *auditedSource) StopDrill(_ context.Context, _, who string) (control.Dri
 
 // The routes come from the server, so a new one fails here until it names its caller.
 func TestEveryChangingRouteNamesItsCaller(t *testing.T) {
-	changeNothing := map[string]bool{"POST /v1/preview": true, "POST /v1/checks/{name}/test": true}
+	changeNothing := map[string]bool{"POST /v1/preview": true, "POST /v1/checks/{name}/test": true, "POST /v1/standby-probes": true}
 	bodies := map[string]string{"POST /v1/reports": `[{"service":"atm","ok":1}]`}
 	ctx := withConn(t.Context(), &limitedConn{peer: &unix.Ucred{Uid: uint32(os.Getuid())}}) //nolint:gosec // a user ID fits
 	who := Caller(ctx)

@@ -32,6 +32,7 @@ func handleReloads(handle route, src control.Source) {
 		}
 		return reload(r, within)
 	})
+	handle("POST /v1/standby-probes", func(r *http.Request) (any, error) { return struct{}{}, src.RetestStandby(r.Context()) })
 	handle("POST /v1/confirm", func(r *http.Request) (any, error) { return struct{}{}, src.Confirm(r.Context(), Caller(r.Context())) })
 }
 
@@ -51,3 +52,8 @@ func (c *Client) ReloadWith(ctx context.Context, r control.ReloadRequest) (contr
 
 // Confirm cancels the pending rollback.
 func (c *Client) Confirm(ctx context.Context) error { return c.send(ctx, "/v1/confirm", nil) }
+
+// RetestStandby starts a round of the node's standby probes, as is due after a change of the firewall or the proxy.
+func (c *Client) RetestStandby(ctx context.Context) error {
+	return c.send(ctx, "/v1/standby-probes", nil)
+}
