@@ -220,7 +220,7 @@ func validateTemplate(text string) error {
 
 // others are the programs besides rhid that the manual calls.
 var others = regexp.MustCompile(
-	`^(\./\S+|\(cd|\(umask|apt|cat|chmod|chown|cp|curl|echo|for|go|install|journalctl|ip|make|mkdir|nft|openssl|printf|promtool|reboot|` +
+	`^(\./\S+|\(cd|\(umask|apt|cat|chmod|chown|cp|curl|echo|for|go|install|journalctl|ip|make|mkdir|mv|nft|openssl|printf|promtool|reboot|` +
 		`rhid-push-files|rm|scp|sed|sleep|ssh|sudo|sysctl|systemctl|tar|touch|vtysh)\s`)
 
 // validateShell reports invalid rhid commands, unknown programs, and warnings about the file of a `rhid init`.

@@ -38,7 +38,7 @@ func newRootCmd(build Build) *cobra.Command {
 	addGroup(root, "Move services:",
 		newDrainCmd(), newUndrainCmd(), newSwitchCmd(), newFailbackCmd(), newFreezeCmd(), newUnfreezeCmd(), newForgetPathsCmd())
 	addGroup(root, "Set up and change the configuration:",
-		newInitCmd(), newImportCmd(), newConfigCmd(), newRolloutCmd(), newReloadCmd(), newConfirmCmd(), newKeysCmd())
+		newInitCmd(), newImportCmd(), newConfigCmd(), newRolloutCmd(), newPushFilesCmd(), newReloadCmd(), newConfirmCmd(), newKeysCmd())
 	addGroup(root, "Test a failover:", newPlanCmd(), newDrillCmd(), newProbeCmd(), newDemoCmd())
 	addGroup(root, "Run on a host:", newRunCmd(build.Version), newDNSCmd(), newPrepareHostCmd(), newReportCmd(), newCleanupCmd())
 	root.AddCommand(newVersionCmd(build), newRolloutAgentCmd(), newGuardCmd(), newExecChecksCmd(), newManCmd(build.Version))

@@ -86,7 +86,8 @@ func (q *queries) Diagnose(ctx context.Context) (control.Diagnosis, error) {
 		return control.Diagnosis{}, err
 	}
 	unwatched := q.gatherUnwatched(ctx, cfg).Findings()
-	found := slices.Concat(q.system.examine(s.Model), result.Findings, shortages, unwatched, doctor.Configuration(cfg, self, q.file))
+	found := slices.Concat(q.system.examine(s.Model), result.Findings, shortages, unwatched, q.gatherPushedFiles(ctx).Findings(),
+		doctor.Configuration(cfg, self, q.file))
 	result.Findings = doctor.Cluster(&status, cfg, found)
 	if s.Shadow != nil {
 		result.Findings = append(result.Findings, shadowFinding(self))

@@ -3,8 +3,8 @@ package daemon
 import (
 	"context"
 	"encoding/json"
+	"maps"
 	"slices"
-	"sync"
 	"time"
 
 	"rhid/internal/api/control"
@@ -17,7 +17,7 @@ import (
 // askRoom is the subject of the request for the connections and limits of a node's HAProxy.
 const askRoom = "proxy-room"
 
-// roomTimeout is how long a node may take to ask its HAProxy. A peer gets twice as long for its answer.
+// roomTimeout is how long a node may take to ask its HAProxy. It is half of gatherTimeout.
 const roomTimeout = time.Second
 
 func (q *queries) answerRoom(ctx context.Context, _, _ string) ([]byte, error) {
@@ -40,30 +40,12 @@ func (q *queries) ownRooms(ctx context.Context) (map[string]doctor.Room, error) 
 	return doctor.ReadRooms(ctx, s.Model, local.Connections), nil
 }
 
-// gatherRooms asks this node and its live peers for their room. A node that cannot answer is left out, as is one before 0.8.0.
 func (q *queries) gatherRooms(ctx context.Context, cfg *config.Config) doctor.Rooms {
-	peers := q.peers.Live()
-	if len(peers) == 0 || !doctor.UsesHAProxy(cfg) {
+	if len(q.peers.Live()) == 0 || !doctor.UsesHAProxy(cfg) {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, 2*roomTimeout)
-	defer cancel()
-	var mu sync.Mutex
-	all := doctor.Rooms{}
-	q.peers.Each(append(peers, q.peers.Self), func(node string) (err error) {
-		var rooms map[string]doctor.Room
-		if node == q.peers.Self {
-			rooms, err = q.ownRooms(ctx)
-		} else {
-			err = q.peers.AskInto(ctx, node, askRoom, "", &rooms)
-		}
-		mu.Lock()
-		defer mu.Unlock()
-		if err == nil && len(rooms) > 0 {
-			all[node] = rooms
-		}
-		return err
-	})
+	all := gather(ctx, q, askRoom, q.ownRooms)
+	maps.DeleteFunc(all, func(_ string, rooms map[string]doctor.Room) bool { return len(rooms) == 0 })
 	return all
 }
 

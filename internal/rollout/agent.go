@@ -42,8 +42,17 @@ type Agent struct {
 	sockets []string
 	clients map[string]*controlhttp.Client
 	host    hostState
-	data    []file // the data files before the rollout
-	step    *step  // nil until the node is changed, and after the end
+	data    []file      // the data files before the rollout
+	step    pendingStep // nil until the node is changed, and after the end
+}
+
+// pendingStep is a change of this node that is not final yet.
+type pendingStep interface {
+	timeLimit() time.Duration // of the whole rollout or push
+	awaitLaterNodes(ctx context.Context)
+	rollBack(ctx context.Context) (note string, err error)
+	confirm(ctx context.Context) error
+	commit(ctx context.Context) (warning string, err error)
 }
 
 // Serve answers requests. It rolls the node back if the input or ctx ends before a commit, or if the replies are not read.
@@ -70,7 +79,7 @@ func (a *Agent) serveRequests(ctx context.Context, in io.Reader, out io.Writer) 
 		// An operator's command that hangs may still send pings, so its next request must come within the rollout's time limit.
 		var overdue <-chan time.Time
 		if a.step != nil {
-			overdue = time.After(a.step.Limit + silenceLimit)
+			overdue = time.After(a.step.timeLimit() + silenceLimit)
 		}
 		select {
 		case r := <-requests:
@@ -129,6 +138,7 @@ func (a *Agent) handle(ctx context.Context, r request) (answer reply, err error)
 	switch {
 	case r.Op == opInspect:
 		a.host.TellsOutages = true
+		a.host.TakesPushes = true
 		answer.Host = &a.host
 		err = a.inspect(ctx, &r)
 	case r.Op == opHistory, r.Op == opFetch:
@@ -151,8 +161,13 @@ func (a *Agent) handle(ctx context.Context, r request) (answer reply, err error)
 	case r.Op == opTrust:
 		err = a.client(ctx).TrustKey(ctx, r.Text, r.Key)
 	case r.Op == opApply && r.Change != nil && a.step == nil:
-		a.step = &step{agent: a, change: *r.Change, files: installation{disk: a.disk, archive: a.Archive}}
-		answer.Note, err = a.step.apply(ctx)
+		s := &step{agent: a, change: *r.Change, files: installation{disk: a.disk, archive: a.Archive}}
+		a.step = s
+		answer.Note, err = s.apply(ctx)
+	case r.Op == opKnock && r.Knock != nil:
+		answer.Knocked = r.Knock.try(ctx)
+	case r.Push != nil, r.Op == opPushServers:
+		return a.handlePush(ctx, &r)
 	case r.Op == opCommit, r.Op == opRollBack:
 		return a.finish(context.WithoutCancel(ctx), r.Op)
 	default:
@@ -189,7 +204,8 @@ func (a *Agent) takeLock() error {
 	case err != nil, syscall.Access(dir.Name(), 2) != nil: // W_OK
 		return fmt.Errorf("%s cannot be written: log in as root, or use --sudo", filepath.Dir(a.Path))
 	case syscall.Flock(int(dir.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) != nil:
-		return errors.New("another rollout is running, or is still rolling back; try again when it has ended")
+		a.host.IsBusy = true
+		return errors.New("another rollout or push is running, or is still rolling back; try again when it has ended")
 	}
 	a.lock = dir
 	return nil

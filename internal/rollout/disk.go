@@ -196,7 +196,10 @@ func (d disk) put(f file) error {
 	defer root.Close()
 	mode := fs.FileMode(0o640)
 	owner := daemonOwner()
-	if f.Private {
+	if f.isPublic {
+		mode = 0o644
+		owner = nil
+	} else if f.Private {
 		mode = 0o600
 	} else if owner != nil {
 		owner.UID = 0

@@ -87,6 +87,19 @@ func (h history) list() (all []Revision) {
 	return all
 }
 
+// last returns the latest revision, or the zero value. A damaged revision has only its number.
+func (h history) last() storedRevision {
+	numbers := h.numbers()
+	if len(numbers) == 0 {
+		return storedRevision{}
+	}
+	r, err := h.read(numbers[len(numbers)-1])
+	if err != nil {
+		return storedRevision{Revision: Revision{Number: numbers[len(numbers)-1]}}
+	}
+	return r
+}
+
 func (h history) dataDir() string { return filepath.Join(string(h), "data") }
 
 // readData returns the data files of a revision.

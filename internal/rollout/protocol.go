@@ -1,5 +1,6 @@
-// Package rollout brings all nodes of a cluster to one configuration. A Rollout on the operator's machine
-// leads an Agent on each node over ssh. An agent that loses contact undoes its own changes.
+// Package rollout brings all nodes of a cluster to one set of files. A Rollout does that for rhid's configuration, and a Push for
+// the files of the firewall and HAProxy. Either runs on the operator's machine, and leads an Agent on each node over ssh.
+// An agent that loses contact undoes its own changes.
 package rollout
 
 import (
@@ -53,6 +54,9 @@ type request struct {
 
 	Plan *planRequest `json:"plan,omitempty"` // with a preview; an agent before 0.7.0 ignores it
 
+	Push  *pushChange `json:"push,omitempty"`
+	Knock *knock      `json:"knock,omitempty"`
+
 	Last time.Duration `json:"last_ns,omitempty"` // how far back the outages are wanted; the hosts' clocks may differ
 }
 
@@ -78,6 +82,10 @@ type reply struct {
 	Resembles int `json:"resembles,omitempty"` // an earlier revision that is closer to the compared files than the running ones are
 
 	Outages []control.ServiceOutage `json:"outages,omitempty"`
+
+	PushState  *pushState  `json:"push_state,omitempty"`
+	PushResult *pushResult `json:"push_result,omitempty"`
+	Knocked    knockResult `json:"knocked,omitempty"`
 }
 
 // hostState is a node before the rollout.
@@ -95,6 +103,8 @@ type hostState struct {
 	Data         map[string]string      `json:"data,omitempty"`        // the checksum of each data file, by its path
 
 	TellsOutages bool `json:"tells_outages,omitempty"` // The agent knows opOutages, which those of 0.7.0 do not.
+	TakesPushes  bool `json:"takes_pushes,omitempty"`  // The agent knows the operations of a push, which those of 0.9.0 do not.
+	IsBusy       bool `json:"is_busy,omitempty"`       // Another agent has locked the node.
 }
 
 // inForce reports whether the node runs the configuration that is in its files.
@@ -104,6 +114,8 @@ type file struct {
 	Path    string `json:"path"`
 	Content []byte `json:"content"`
 	Private bool   `json:"private,omitempty"` // a secret, which only the daemon's user may read
+
+	isPublic bool // If the file is new, it belongs to root, and all may read it.
 }
 
 // role is what a rollout does with a node.

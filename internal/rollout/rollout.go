@@ -113,7 +113,7 @@ func (r *Rollout) commit() error {
 	var errs []error
 	for _, n := range r.nodes {
 		if answer, err := n.agent.receive(); err != nil {
-			errs = append(errs, fmt.Errorf("node %s may roll back, so run the rollout again: %w", n.Node, err))
+			errs = append(errs, fmt.Errorf("node %s may roll back, so run the command again: %w", n.Node, err))
 		} else if answer.Note != "" {
 			r.Warn(n.Node + ": " + answer.Note)
 		}
@@ -289,14 +289,17 @@ func (r *Rollout) verify(ctx context.Context, n *node, want *expectation) error 
 		}
 		n.shortfall = want.shortfall(answer.Status)
 		awaitsNode := !n.shortfall.isEmpty() && want.hasStarted(answer.Status) && now.Sub(began) <= r.Wait
-		if awaitsNode && len(all) == 0 {
+		if (awaitsNode || want.isPush) && len(all) == 0 {
 			lastHarmless = now
 		}
 		switch {
-		case len(all) == 0 && !awaitsNode && now.Sub(lastBad) >= cmp.Or(r.settle, settleTime):
+		case len(all) == 0 && !awaitsNode && now.Sub(lastBad) >= cmp.Or(r.settle, settleTime) && !now.Before(want.watchUntil):
 			return nil
 		case len(all) == 0 && !awaitsNode: // healthy, but not yet for settleTime
 		case now.Sub(lastServed) > outageLimit, now.Sub(lastHarmless) > r.Wait:
+			if want.isPush {
+				return errors.New(firstLines(all))
+			}
 			return r.failedStep(n, append(all, n.shortfall.sentences()...))
 		default:
 			lastBad = now
@@ -351,7 +354,7 @@ func (r *Rollout) rollBack() (err error) {
 		}
 		answer, failed := n.agent.call(request{Op: opRollBack})
 		if errors.As(failed, new(endedError)) {
-			failed = errors.New("the connection has ended, so it undoes the change by itself; another rollout is refused until it has")
+			failed = errors.New("the connection has ended, so it undoes the change by itself; another rollout or push is refused until it has")
 		}
 		if failed != nil {
 			err = errors.Join(err, fmt.Errorf("node %s: %w", n.Node, failed))

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"cmp"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -28,7 +29,14 @@ type SSH struct {
 
 	// Password returns sudo's password; wrong means that sudo has refused the last one. If it is nil, sudo must not ask.
 	Password func(host string, wrong bool) ([]byte, error)
+
+	lendsProgram bool // The agent is a copy of this program, which is sent ahead of the requests.
 }
+
+// runLentProgram is a shell command that runs the first %d bytes of its input as the agent, and leaves no file behind.
+const runLentProgram = `f=$(mktemp -p /var/lib) || exit; head -c %d >$f && chmod 700 $f && exec 3<$f; rm $f; exec /proc/self/fd/3 ` + AgentCommand
+
+const ownProgram = "/proc/self/exe"
 
 // sudoPrompt is the prompt that sudo is told to print. The password is sent only after it, so that the password
 // never reaches the agent.
@@ -48,9 +56,34 @@ func (s SSH) command(host string) *exec.Cmd {
 	} else if s.Sudo {
 		remote = slices.Concat([]string{"sudo", "-n"}, remote)
 	}
+	if info, err := os.Stat(ownProgram); err == nil && s.lendsProgram {
+		remote = []string{fmt.Sprintf(runLentProgram, info.Size())}
+	}
+	return exec.Command(s.Command[0], s.arguments(host, remote...)...)
+}
+
+func (s SSH) arguments(host string, remote ...string) []string {
 	// At this level of logging, ssh prints no banner.
 	options := []string{"-T", "-o", "LogLevel=ERROR", "-o", "ConnectTimeout=10", "-o", "ServerAliveInterval=5", "--", host}
-	return exec.Command(s.Command[0], slices.Concat(s.Command[1:], options, remote)...)
+	return slices.Concat(s.Command[1:], options, remote)
+}
+
+// run gives a shell command on a host some input, and waits for its end.
+func (s SSH) run(ctx context.Context, host, input, command string) error {
+	cmd := exec.CommandContext(ctx, s.Command[0], s.arguments(host, command)...)
+	cmd.Stdin = strings.NewReader(input)
+	cmd.WaitDelay = time.Second // an ssh master process may keep stderr open
+	output, err := cmd.CombinedOutput()
+	if err == nil || errors.Is(err, exec.ErrWaitDelay) {
+		return nil
+	}
+	return errors.New(cmp.Or(strings.TrimSpace(string(output)), err.Error()))
+}
+
+// logIn tests that ssh can open a new connection to a host. It does not use one that ssh keeps open for sharing.
+func (s SSH) logIn(ctx context.Context, host string) error {
+	s.Command = slices.Concat(s.Command, []string{"-o", "ControlPath=none", "-o", "ConnectTimeout=5"})
+	return s.run(ctx, host, "", "true")
 }
 
 func isOwn(address string) bool {
@@ -113,6 +146,9 @@ func (s SSH) connect(host string) (*connection, error) {
 		return nil, err
 	}
 	c.ended = sync.OnceValue(c.end)
+	if s.lendsProgram {
+		c.sendProgram()
+	}
 	lines := bufio.NewReader(stdout)
 	greeted := make(chan login, 1)
 	go func() { greeted <- awaitGreeting(lines) }()
@@ -133,6 +169,18 @@ func (s SSH) connect(host string) (*connection, error) {
 			go c.keepAlive()
 			return c, nil
 		}
+	}
+}
+
+// sendProgram returns no error, because a host that gets less than the whole program sends no greeting.
+func (c *connection) sendProgram() {
+	program, err := os.Open(ownProgram)
+	if err == nil {
+		_, err = io.Copy(c.requests, program)
+		program.Close()
+	}
+	if err != nil {
+		c.requests.Close()
 	}
 }
 
@@ -201,7 +249,10 @@ func (c *connection) call(r request) (reply, error) {
 }
 
 // endedError reports that a connection has ended, with what the agent, ssh or sudo wrote to standard error.
-type endedError struct{ said string }
+type endedError struct {
+	said       string
+	lacksAgent bool // The host has no rhid, or one without an agent.
+}
 
 func (e endedError) Error() string { return e.said }
 
@@ -212,17 +263,18 @@ func (c *connection) end() error {
 	err := c.cmd.Wait()
 	said := strings.TrimSpace(strings.ReplaceAll(string(c.stderr.text), "\r", ""))
 	has := func(text string) bool { return strings.Contains(said, text) }
+	lacksAgent := has("unknown command") || has("not found")
 	switch {
 	case said == "" && err == nil:
 		said = "the connection has ended"
 	case said == "":
 		said = "the connection has ended: " + err.Error()
-	case has("unknown command"), has("not found"):
+	case lacksAgent:
 		said += "; install this version's package there"
 	case has("password is required"):
 		said += "; run this at a terminal, or use --sudo-password-file"
 	case has("must have a tty"):
 		said += "; add this line to sudoers there: Defaults!/usr/bin/rhid !requiretty"
 	}
-	return endedError{said}
+	return endedError{said: said, lacksAgent: lacksAgent}
 }

@@ -193,6 +193,8 @@ func (s *step) undrain(ctx context.Context) error {
 	return err
 }
 
+func (s *step) timeLimit() time.Duration { return s.Limit }
+
 // confirm cancels the daemon's own rollback.
 func (s *step) confirm(ctx context.Context) error {
 	if !s.reloaded {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
+	"time"
 
 	"rhid/cluster"
 	"rhid/internal/api/control"
@@ -24,6 +25,10 @@ type expectation struct {
 	trusted   bool            // its peers have just been given its key
 
 	hasPorts map[netip.Prefix]bool // for each VIP of the new configuration
+
+	// isPush means that the step has changed the firewall or HAProxy. A handover is then the result of a repair, and no harm.
+	isPush     bool
+	watchUntil time.Time // The step is not verified earlier, because its harm would not have shown yet.
 }
 
 // unmet compares a status with the expectation. It returns the outages that clients suffer, and the other conditions
@@ -59,6 +64,9 @@ func (e *expectation) unmet(now *control.Status) (outages, pending []string) {
 			pending = append(pending, outage)
 		}
 		pending = append(pending, e.unmetService(&s, before, now.Site)...)
+		if e.isPush && before != nil {
+			pending = append(pending, newlyClosedPorts(&s, before, now.Node)...)
+		}
 	}
 	return outages, pending
 }
@@ -158,7 +166,7 @@ func (e *expectation) unmetService(s, before *control.Service, site string) (pen
 	if hadFitness && !e.drained && !s.Remote && s.Fitness < min(services.Trial, before.Fitness) {
 		pending = append(pending, fmt.Sprintf("%s is %s here: %s", s.Name, s.Fitness, s.Reason.Evidence))
 	}
-	if len(s.Handovers) > 0 && (before == nil || len(before.Handovers) == 0) {
+	if len(s.Handovers) > 0 && !e.isPush && (before == nil || len(before.Handovers) == 0) {
 		pending = append(pending, fmt.Sprintf("%s: %s is handing it over: %s", s.Name, s.Handovers[0].Node, s.Handovers[0].Obstacle()))
 	}
 	return pending

@@ -142,7 +142,7 @@ func (d *deployment) blockStandby() {
 	}
 	d.Enter(operatorHost, "rhid undrain node:"+atm.main+" --wait 2m", hostlab.AnyOutput)
 	time.Sleep(pageWait - time.Since(reported))
-	d.Must(operatorHost, "rhid-push-files")
+	d.Must(operatorHost, "rhid-push-files --overwrite")
 }
 
 func (d *deployment) awaitBlockedStandby() {
@@ -173,7 +173,7 @@ func (d *deployment) closePortsEverywhere() {
 		d.Must(s.main, fmt.Sprintf("nft add rule inet filter input tcp dport 800%d accept", s.number))
 		d.awaitAnswersFrom(d.service(s.name), s.main)
 	}
-	d.Must(operatorHost, "rhid-push-files")
+	d.Must(operatorHost, "rhid-push-files --overwrite")
 	d.failBack()
 	d.expected.outageLimits[atm.name] = time.Since(atmClosed) // "until you act"
 	d.expected.outageLimits[counter.name] = time.Since(counterClosed)
@@ -223,9 +223,9 @@ func (d *deployment) workWithout(dead string) {
 	const nightShift, broken = "lb-sh-1", "lb-sh-2"
 	d.closePort(broken, atm)
 	for line, want := range map[string]string{
-		"rhid-push-files":        "not updated: " + dead + ";",
-		"rhid keys rotate":       dead,
-		"rhid rollout --dry-run": "--skip " + dead,
+		"rhid-push-files --overwrite": "not updated: " + dead + ";",
+		"rhid keys rotate":            dead,
+		"rhid rollout --dry-run":      "--skip " + dead,
 	} {
 		if out, err := d.Run(nightShift, line); err == nil || !strings.Contains(err.Error(), want) {
 			d.T.Errorf("%s must fail and say %q, but: %v\n%s", line, want, err, out)

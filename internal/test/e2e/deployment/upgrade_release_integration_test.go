@@ -23,6 +23,7 @@ func TestDeploymentUpgradesFromV08Release(t *testing.T) {
 	d.step("upgrade", d.upgrade)
 	d.step("the pasted script after the upgrade", d.runPastedScript)
 	d.step("upgrade to servers in each site", d.changeToServersInEachSite)
+	d.step("the way back", d.goBackToV08)
 }
 
 // runPastedScript repairs a standby's firewall with the copy of push-files that the operator took from the release's page.
@@ -38,6 +39,7 @@ func (d *deployment) runPastedScript() {
 // changeToServersInEachSite follows the upgrade notes, which must move no service and lose no connection.
 func (d *deployment) changeToServersInEachSite() {
 	_, steps := d.cut(d.section(d.page(upgradingPage), "From 0.8.0"), "### Change to servers in each site")
+	steps, _ = d.cut(steps, wayBackHeading)
 	d.follow(steps)
 	for _, node := range d.nodes() {
 		site := "shanghai"
@@ -46,4 +48,16 @@ func (d *deployment) changeToServersInEachSite() {
 		}
 		d.Must(node, "cmp haproxy-"+site+".cfg /etc/haproxy/haproxy.cfg && grep -q watch_servers /etc/rhid/rhid.yaml")
 	}
+}
+
+const wayBackHeading = "### Go back to 0.8.0"
+
+// goBackToV08 follows the printed way back, after which the release's script must work again.
+func (d *deployment) goBackToV08() {
+	_, steps := d.cut(d.section(d.page(upgradingPage), "From 0.8.0"), wayBackHeading)
+	d.follow(steps)
+	d.Must(operatorHost, "rm new/*.deb")
+	hostlab.Output(d.T, "cp", hostlab.BuildReleasedDeb(d.T, lab.V08Release), d.Hosts[operatorHost].File("/root/new/"))
+	d.follow(d.job("Upgrade"))
+	d.runPastedScript()
 }

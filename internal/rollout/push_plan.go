@@ -1,0 +1,220 @@
+package rollout
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"rhid/internal/api/control"
+	"rhid/internal/config"
+)
+
+// This file prepares a push. Nothing here changes a file.
+
+// pushLimitPerNode bounds a step, including the waits for HAProxy and the standby probes.
+const pushLimitPerNode = 3 * time.Minute
+
+// RefusedError says that the files cannot be pushed as they are.
+type RefusedError struct{ error }
+
+// Prepare validates the files, locks the nodes that it can reach, and puts them in order.
+func (p *Push) Prepare(ctx context.Context) (err error) {
+	p.driver = Rollout{Report: p.Report, Warn: p.Warn, Waiting: func([]string, *control.Status) {}, Wait: outageLimit}
+	if p.cfg, err = config.LoadAlone(p.File, p.Host); err != nil {
+		return err
+	}
+	if err := p.readDirectory(ctx); err != nil {
+		return RefusedError{err}
+	}
+	if err := p.connect(); err != nil || len(p.nodes) == 0 {
+		return err
+	}
+	if err := p.checkLosses(); err != nil {
+		return RefusedError{err}
+	}
+	for _, warning := range p.files.warnings() {
+		p.Warn(warning)
+	}
+	p.planRecords(time.Now())
+	p.nodes = slices.DeleteFunc(p.nodes, func(n *pushNode) bool { return !p.preview(n) })
+	slices.SortStableFunc(p.nodes, func(a, b *pushNode) int {
+		return cmp.Or(cmp.Compare(a.state.Sessions, b.state.Sessions), cmp.Compare(a.activeServices(), b.activeServices()))
+	})
+	return nil
+}
+
+func (p *Push) readDirectory(ctx context.Context) (err error) {
+	if p.monitor, err = readMonitor(p.Directory); err != nil || p.Revision != 0 {
+		return err
+	}
+	if p.files, err = readFileSet(p.Directory, sitesOf(p.cfg)); err != nil {
+		return err
+	}
+	if err := p.files.checkNames(p.Directory, sitesOf(p.cfg)); err != nil {
+		return err
+	}
+	for _, f := range p.files {
+		if err := checkSyntax(ctx, f.Path, f.Content); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// connect goes on past a node that it cannot reach, so that a repair can be pushed while a host is down.
+func (p *Push) connect() error {
+	for i := range p.cfg.Nodes {
+		listed := &p.cfg.Nodes[i]
+		n := &pushNode{site: listed.Site, isOwn: isOwn(listed.Address.String())}
+		n.Node = listed.Name
+		n.address = listed.Address
+		err := p.inspect(n)
+		if n.agent != nil {
+			p.connections = append(p.connections, n.agent)
+		}
+		switch {
+		case err != nil && n.host != nil && n.host.IsBusy:
+			return fmt.Errorf("node %s: %w", n.Node, err)
+		case err != nil:
+			p.miss(n.Node, err.Error())
+		default:
+			p.nodes = append(p.nodes, n)
+		}
+	}
+	return nil
+}
+
+// inspect starts a node's agent. It lends this program to a node whose own rhid is older, or missing.
+func (p *Push) inspect(n *pushNode) error {
+	start := func(ssh SSH) (err error) {
+		if n.agent, err = ssh.connect(n.Node); err != nil {
+			return err
+		}
+		answer, err := n.agent.call(request{Op: opInspect, Salt: []byte{0}})
+		n.host = answer.Host
+		return err
+	}
+	err := start(p.SSH)
+	ended, _ := errors.AsType[endedError](err)
+	if ended.lacksAgent || (n.host != nil && !n.host.TakesPushes) {
+		if n.agent != nil {
+			_ = n.agent.ended() // it says only that the connection has ended
+		}
+		lending := p.SSH
+		lending.lendsProgram = true
+		err = start(lending)
+	}
+	if err != nil {
+		return err
+	}
+	answer, err := n.agent.call(request{Op: opPushState, Push: p.changeOf(n), Revision: p.Revision})
+	n.state = answer.PushState
+	return err
+}
+
+// checkLosses also fetches the files of a revision that the operator has asked for, which is meant to undo what came after it.
+func (p *Push) checkLosses() error {
+	if p.Revision != 0 {
+		i := slices.IndexFunc(p.nodes, func(n *pushNode) bool { return n.state.Requested != nil })
+		if i < 0 {
+			return fmt.Errorf("no node has revision %d; the latest is %d, and each node keeps %d", p.Revision, p.newest().state.Last.Number,
+				keptRevisions)
+		}
+		p.files = p.nodes[i].state.Requested
+		if err := p.files.checkSites(sitesOf(p.cfg)); err != nil {
+			return fmt.Errorf("revision %d: %w", p.Revision, err)
+		}
+	} else if err := p.checkNotStale(); err != nil {
+		return err
+	}
+	if p.Overwrite {
+		return nil
+	}
+	return p.checkNoEdits()
+}
+
+// planRecords chooses the revisions for the history: the new files, and before them those of a push that has left no record.
+func (p *Push) planRecords(now time.Time) {
+	last := p.newest().state.Last
+	if found := p.unrecordedPush(); last.Number == 0 && found != nil {
+		last = storedRevision{Revision: Revision{Number: 1, Time: now, Why: "found running", Hash: hashOf(found)}, Files: found}
+	}
+	if last.Files != nil {
+		p.records = []storedRevision{last}
+	}
+	isTaken := slices.ContainsFunc(p.nodes, func(n *pushNode) bool {
+		return n.state.Last.Number == last.Number && n.state.Last.Files != nil && !p.files.equal(n.state.Last.Files)
+	})
+	if isTaken || !p.files.equal(last.Files) {
+		revision := Revision{Number: last.Number + 1, Time: now, Who: p.Who, Hash: hashOf(p.files)}
+		p.records = append(p.records, storedRevision{Revision: revision, Files: p.files})
+	}
+}
+
+// preview reports whether a node can take the files.
+func (p *Push) preview(n *pushNode) bool {
+	answer, err := n.agent.call(request{Op: opPushPreview, Push: p.changeOf(n)})
+	if err == nil && answer.PushResult.Obstacle != "" {
+		err = errors.New(answer.PushResult.Obstacle)
+	}
+	if err != nil {
+		p.miss(n.Node, err.Error())
+		return false
+	}
+	n.result = answer.PushResult
+	return true
+}
+
+func (p *Push) changeOf(n *pushNode) *pushChange {
+	return &pushChange{
+		Directory: p.Directory, Sites: sitesOf(p.cfg), Site: n.site, IsOwn: n.isOwn, Files: p.files, Lists: p.lists(), Force: p.Force,
+		Record: p.records, Limit: time.Duration(len(p.cfg.Nodes)) * pushLimitPerNode,
+	}
+}
+
+func (p *Push) lists() []file {
+	var names []byte
+	for i := range p.cfg.Nodes {
+		names = fmt.Appendln(names, p.cfg.Nodes[i].Name)
+	}
+	return []file{{Path: nodeListName, Content: names}, {Path: monitorName, Content: []byte(p.monitor + "\n")}}
+}
+
+// Difference lists the lines that the push changes, or returns "".
+func (p *Push) Difference() string {
+	if _, replaces := p.Previous(); replaces {
+		return differenceOfSets(p.records[0].Files, p.files)
+	}
+	return ""
+}
+
+// Previous returns the number of the revision that the push replaces, if it replaces one.
+func (p *Push) Previous() (number int, found bool) {
+	if len(p.records) < 2 {
+		return 0, false
+	}
+	return p.records[0].Number, true
+}
+
+// Steps lists the reloads that are due, in their order.
+func (p *Push) Steps() (steps []Step) {
+	for _, n := range p.nodes {
+		for _, action := range p.describeLoads(n, "would load") {
+			steps = append(steps, Step{Node: n.Node, Action: action})
+		}
+	}
+	return steps
+}
+
+func (p *Push) describeLoads(n *pushNode, verb string) (loads []string) {
+	if n.result.LoadsFirewall {
+		loads = append(loads, "nftables "+verb+" "+firewallName)
+	}
+	if n.result.LoadsProxy {
+		loads = append(loads, "HAProxy "+verb+" "+p.files.proxyName(n.site))
+	}
+	return loads
+}
