@@ -49,6 +49,9 @@ type Result struct {
 	// places, so the fault is probably on this host's side.
 	AllServersSilent bool `json:"-"`
 
+	// Servers, if set, is the servers behind a proxy.
+	Servers *ProxyServers `json:"-"`
+
 	// Warning is set when a command exited with status 1 and this counted as OK.
 	Warning bool `json:"warning,omitempty"`
 

@@ -1,5 +1,7 @@
 package checks
 
+import "time"
+
 // ServerState is what a proxy knows of a server.
 type ServerState string
 
@@ -18,9 +20,34 @@ type ProxyServer struct {
 	Name    string      `json:"name"`
 	Backup  bool        `json:"backup,omitempty"`
 	State   ServerState `json:"state"`
-	Why     string      `json:"why,omitempty"` // it is down
+	Why     string      `json:"why,omitempty"` // the proxy's check of it fails
+
+	// DownSince is when a health check first saw it down. It outlasts a reload of the proxy, and is otherwise zero.
+	DownSince time.Time `json:"-"`
 
 	// A health check's result lacks these two.
 	Address  string `json:"address,omitempty"`
 	Sessions int    `json:"sessions,omitempty"` // in the proxy's newest process
+}
+
+// ProxyServers is the servers that a health check of a proxy judges. It is never changed.
+type ProxyServers struct {
+	List []ProxyServer
+	// LacksActive means that no active server takes clients, and that the fault does not seem to be on this host's side.
+	LacksActive bool
+}
+
+// ProxyServers returns the servers in the latest result of each check that has some, by the check's ID.
+func (r *Runner) ProxyServers() (all map[string]*ProxyServers) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for id, e := range r.entries {
+		if servers := e.stats.Last.Servers; servers != nil {
+			if all == nil {
+				all = map[string]*ProxyServers{}
+			}
+			all[id] = servers
+		}
+	}
+	return all
 }

@@ -47,6 +47,9 @@ const CapabilityStandbyOrder = "standby-order"
 // CapabilityProxyRestarts means that the node's election honours services.State.BrieflyAway.
 const CapabilityProxyRestarts = "proxy-restarts"
 
+// CapabilityServerAlarms means that the node raises an alarm for a server behind its proxy that stays down.
+const CapabilityServerAlarms = "server-alarms"
+
 // CapabilityKeptLSAs means that the node reads back from FRR, and has it keep its flushed LSAs as long as all nodes do.
 // It depends on the configuration, so Capabilities does not list it.
 const CapabilityKeptLSAs = "kept-lsas"
@@ -59,7 +62,7 @@ func Capabilities() []string {
 	return []string{
 		CapabilityNodeTag, CapabilityStateDeltas, CapabilityAlarms, CapabilityTrafficShift, CapabilityKeepConnections,
 		CapabilityGroups, CapabilityDrills, CapabilityForgetPaths, CapabilityServiceProbes, CapabilityDNSLatency, CapabilityJournalPush,
-		CapabilityGroupWait, CapabilityDNSAliases, CapabilityStandbyOrder, CapabilityProxyRestarts,
+		CapabilityGroupWait, CapabilityDNSAliases, CapabilityStandbyOrder, CapabilityProxyRestarts, CapabilityServerAlarms,
 	}
 }
 

@@ -101,6 +101,7 @@ type haproxyProbe struct {
 	past    []haproxyReading // the oldest first
 	failing bool             // the last probe failed
 	queue   haproxyQueue
+	roster  haproxyRoster
 }
 
 type haproxyReading struct {
@@ -154,7 +155,10 @@ func (p *haproxyProbe) evaluate(ctx context.Context) checks.Result {
 	if f != nil {
 		return p.excuseWithoutFiles(f)
 	}
-	return p.judge(ctx, b, row)
+	servers := p.roster.update(b, p.haproxyReader.Backend, p.haproxyReader.Server, time.Now())
+	res := p.judge(ctx, b, row)
+	res.Servers = servers
+	return res
 }
 
 // judge compares HAProxy's statistics with the check's limits.

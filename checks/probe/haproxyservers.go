@@ -93,14 +93,16 @@ func (r *haproxyRow) asServer(backend string) checks.ProxyServer {
 	switch {
 	case strings.HasPrefix(r.status, "MAINT"):
 		server.State = checks.ServerMaintenance
-	case strings.HasPrefix(r.status, "DRAIN"), strings.HasPrefix(r.status, "NOLB"), r.isOutOfUse():
-		server.State = checks.ServerDraining
 	case r.unchecked:
 		server.State = checks.ServerUnchecked
+	case strings.HasPrefix(r.status, "DRAIN"), strings.HasPrefix(r.status, "NOLB"), r.isOutOfUse():
+		server.State = checks.ServerDraining
 	case r.up():
 		server.State = checks.ServerUp
 	default:
 		server.State = checks.ServerDown
+	}
+	if strings.HasPrefix(r.status, "DOWN") {
 		server.Why = describeHAProxyCheck(r.checkStatus)
 	}
 	return server

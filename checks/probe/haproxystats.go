@@ -31,12 +31,12 @@ type haproxyRow struct {
 	http     bool   // false in TCP mode, which counts no responses
 	counters haproxyCounters
 
-	checkStatus string // the result of its latest health check
-
 	unchecked bool // up only because HAProxy assumes so until its first health check
 	failing   bool // still up, although its latest health check has failed
 	silent    bool // Its latest health check got no answer to its SYN.
 	spare     bool // a slot that holds no server, as of a server-template
+
+	checkStatus string // the result of its latest health check
 }
 
 // haproxyCounters count since the start of HAProxy.

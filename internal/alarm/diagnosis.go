@@ -126,6 +126,11 @@ func clusterConsequences() []consequence {
 
 func serviceConsequences() []consequence {
 	return []consequence{
+		explain(anyOf("server-down"), Rule{SameNode, anyOf("*/routers", "*/conntrack-full", "*/lossy-link")},
+			Rule{AskedNode, anyOf(SiteRouters)}),
+		explain(anyOf("cannot-serve/"), nodeFault(), Rule{SameServiceAndNode, anyOf("server-down")}),
+		explain(anyOf("degraded/on-backups"), Rule{SameServiceAndNode, anyOf("server-down")}),
+		explain(anyOf("all-down", "no-holder/checks-fail"), Rule{SameService, anyOf("server-down")}),
 		explain(anyOf("degraded", "unverified", "standby-untested"), serviceOutage()),
 		explain(anyOf("unverified"), Rule{SameService, anyOf("probes-filtered", "route-refused", "route-gone", "stepped-down")}),
 		explain(anyOf("not-served"), Rule{SameService, anyOf("stepped-down", "route-refused", "route-gone")}),

@@ -61,7 +61,7 @@ func hostRows() []Row {
 			English: Text{
 				Title:   "The host is not set up for VIPs",
 				Meaning: "A sysctl, the return route or a listener is unsuitable for VIPs, or a router redirects clients on this link.",
-				Advice:  "Run `rhid doctor` on the node, which prints the correction.",
+				Advice:  "Correct the host's setting. `rhid doctor` on the node prints the command.",
 			},
 			Chinese: Text{
 				Title:   "主机设置",

@@ -182,7 +182,7 @@ func redundancyRows() []Row {
 			English: Text{
 				Title:   "A group's check fails",
 				Meaning: "A group's health check fails or has a warning on this node.",
-				Advice:  "Run `rhid explain` for any member of the group, and repair what the check reports.",
+				Advice:  "Repair what the group's check reports. `rhid explain` for any member of the group shows that.",
 			},
 			Chinese: Text{
 				Title:   "服务组检查异常",
@@ -275,7 +275,7 @@ func redundancyRows() []Row {
 				Title: "Connections may not survive a move",
 				Meaning: "A move may reset connections, because `keep_connections` cannot be set up, a peer does not answer through the " +
 					"tunnel, or the firewall drops or translates forwarded packets. VIPs are still announced.",
-				Advice: "Make the correction that the alarm names, or run `rhid doctor` on the node.",
+				Advice: "Make the correction that the alarm names. `rhid doctor` on the node prints the command.",
 			},
 			Chinese: Text{
 				Title: "连接转发故障",
@@ -669,6 +669,29 @@ func redundancyRows() []Row {
 			},
 		},
 		{
+			Code: "server-down", Severity: Warning, Scope: OneNode, Headline: Healthy, FromDrift: false,
+			Follows: []Rule{{SameNode, []string{"isolated", "link-down"}}},
+			Grade:   GradeWarning, Command: "rhid status servers",
+			English: Text{
+				Title: "A server is down",
+				Meaning: "HAProxy's check of a server has failed for 20 s, or the service has no active server left. " +
+					"A server that is in maintenance, draining or has the weight 0 raises no alarm.",
+				Advice: "Call the team that runs the server. `rhid status servers` shows its address, and which servers carry the clients.",
+			},
+			Chinese: Text{
+				Title:   "后端服务器故障",
+				Meaning: "HAProxy 对某台后端服务器的检查已失败 20 秒，或该服务除备份外已没有可用的服务器。处于维护、排空状态或权重为 0 的服务器不会触发告警。",
+				Advice:  "请联系负责该服务器的团队。`rhid status servers` 会显示它的地址，以及目前由哪些服务器承载客户端。",
+			},
+			Links: []string{"how-to/load-balancers.md#see-the-servers"},
+			Variants: []Variant{{
+				Cause: CauseOneNode, Grade: GradeProblem, Command: "rhid status servers # then test that address from this node",
+				EnglishTitle: "One node cannot reach a server", ChineseTitle: "某个节点连不上后端服务器",
+				English: "The server probably works. Check this node's route to it and its firewall, and whether the server admits this node.",
+				Chinese: "该服务器很可能是正常的。请检查本节点到它的路由和防火墙，以及该服务器是否放行本节点。",
+			}},
+		},
+		{
 			Code: "degraded", Severity: Warning, Scope: OneNode, Headline: Healthy, FromDrift: false,
 			Follows: nil,
 			Grade:   GradeWarning, Command: explainService,
@@ -676,12 +699,12 @@ func redundancyRows() []Row {
 				Title: "A service needs attention",
 				Meaning: "The service's health checks pass on this node, but with a warning, for example because an answer is slow, " +
 					"only backup servers are left, or a certificate expires soon.",
-				Advice: "Run `rhid explain` for the service, and repair what its health checks report.",
+				Advice: "Repair what the health check reports. `rhid checks` shows its latest results.",
 			},
 			Chinese: Text{
 				Title:   "健康检查有警告",
 				Meaning: "服务的健康检查在本节点通过，但带有警告，例如应答缓慢、只剩备用服务器，或证书即将过期。",
-				Advice:  "执行 `rhid explain SERVICE`，并修复健康检查报告的问题。",
+				Advice:  "修复健康检查报告的问题。`rhid checks` 会显示最近的检查结果。",
 			},
 		},
 		{

@@ -31,6 +31,12 @@ const (
 	CauseFlapping       Cause = "flapping"        // brief outages keep returning
 )
 
+// CauseOnBackups is the cause of degraded if the proxy has no active server left.
+const CauseOnBackups Cause = "on-backups"
+
+// CauseOneNode is the cause of server-down if the other nodes of the site reach the server.
+const CauseOneNode Cause = "one-node"
+
 // The causes of the cluster's problems. They have the values of cluster.ProblemCause.
 const (
 	CauseRoundTrip Cause = "round-trip" // udp-lost: the answers arrive, but too late

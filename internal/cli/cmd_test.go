@@ -115,13 +115,13 @@ func TestPrintStatus(t *testing.T) {
 	}
 	const want = `lb-1: 1 of 2 services is down; 1 alarm
 
-SERVICE  STATE  ACTIVE            NOTE
-pos      down   lb-2 (no router)  no node announces it
-atm      up     lb-1
-
 ALARM wanted-not-actual 10.255.0.10/32 bgp [warning]: wanted announced, out of
   sync for 9s
   Advice: Check the session.
+
+SERVICE  STATE  ACTIVE            NOTE
+pos      down   lb-2 (no router)  no node announces it
+atm      up     lb-1
 
 PREFIX          TARGET  WANTED  ACTUAL          PLACES
 10.255.0.10/32  bgp     yes     1 of 2 for 12s  10.1.0.1 present, 10.1.0.2
@@ -161,6 +161,7 @@ func TestStatusNotesOnlyAnUnusualRoleOfThisNode(t *testing.T) {
 	} {
 		atm := activeOn("b1", control.PathReached)
 		atm.Roles = map[string]control.Role{"a1": role}
+		atm.Election = &control.Election{Returning: map[string]string{"a1": "its hold-down"}}
 		got := serviceRow(page{columns: columns}, &control.Status{Node: "a1"}, &atm)
 		if diff := cmp.Diff([]string{"atm", "up", "b1", note}, got); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", role, diff)

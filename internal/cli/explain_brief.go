@@ -24,7 +24,7 @@ func printAnswer(p page, e *control.Explanation, now time.Time) {
 		p.say("shift: %s", shiftText(s.Shift))
 	}
 	printPlacement(p, e.Decision.Placement)
-	alarms := alarmList{page: p, now: now, adviceFirst: true}
+	alarms := alarmList{page: p, now: now, command: "rhid explain", adviceFirst: true}
 	alarms.printAll(e.Alarms, "this node")
 }
 

@@ -19,12 +19,13 @@ import (
 func newStatusCmd() *cobra.Command {
 	var watch bool
 	var wait time.Duration
+	var wanted serversWanted
 	cmd := withSocketFlag(withOutputFlag(&cobra.Command{
-		Use:   "status [services|standbys|routes|paths|neighbours|nodes|names]",
+		Use:   "status [services|servers|standbys|routes|paths|neighbours|nodes|names]",
 		Short: "Show the services, alarms, nodes, routes and sessions",
 		Long: `Shows the state of each service: up, degraded (served, but without a standby or not
-everywhere), down or unverified. The alarms follow, each with those that it explains
-and with advice. Healthy rows are summarised if they would fill the screen: name a
+everywhere), down or unverified. The faults come first, each with the alarms that it
+explains and with advice. Healthy rows are summarised if they would fill the screen: name a
 section to see all of it. The exit status is 1 when any node has an alarm.
 
 -o wide has more columns. THIS-NODE is the role of the node that you asked, and
@@ -34,6 +35,11 @@ TAKEN-OVER counts the services that a node announces without being their main no
 unfinished handovers. A service is "unverified" while neither a probe nor a client shows
 that each of its ports works; its note says what is missing.
 
+"servers" asks every node for the servers behind its HAProxy, and counts their
+connections. The exit status is 1 if one is down. With --wait, it ends when the
+servers of --empty have no connection and take no new one, and those of --up pass
+the checks of every node. Give each by its name, its address or a subnet.
+
 "standbys" shows whether each standby would accept clients, with cluster.standby_probes.
 With --wait it ends a routine job: it waits until every standby has been tested again,
 and exits 1 unless each of them could take over. Alarms then do not count.
@@ -42,8 +48,11 @@ and exits 1 unless each of them could take over. Alarms then do not count.
 
 In shadow mode, "services" compares each election with the real active node.`,
 		Args:      cobra.MatchAll(cobra.MaximumNArgs(1), cobra.OnlyValidArgs),
-		ValidArgs: []string{"services", "standbys", "routes", "paths", "neighbours", "nodes", "names"},
+		ValidArgs: []string{"services", "servers", "standbys", "routes", "paths", "neighbours", "nodes", "names"},
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if slices.Contains(args, "servers") || wanted.isSet() {
+				return runStatusServers(cmd, args, wait, &wanted)
+			}
 			if cmd.Flags().Changed("wait") {
 				if !slices.Contains(args, "standbys") || watch || newPage(cmd).json || wait <= standbyRetestTime {
 					return usagef("--wait is for rhid status standbys without --watch or JSON, and must be longer than %s", standbyRetestTime)
@@ -62,7 +71,9 @@ In shadow mode, "services" compares each election with the real active node.`,
 		},
 	}))
 	cmd.Flags().BoolVarP(&watch, "watch", "w", false, "refresh every second, until interrupted; with -o json, print one object each time")
-	cmd.Flags().DurationVar(&wait, "wait", 0, "with standbys: wait this long until every standby could take over, or exit with status 1")
+	cmd.Flags().DurationVar(&wait, "wait", 0, "with standbys or servers: wait this long until they are ready, or exit with status 1")
+	cmd.Flags().StringSliceVar(&wanted.empty, "empty", nil, "with servers and --wait: wait until this `server` has no connections")
+	cmd.Flags().StringSliceVar(&wanted.up, "up", nil, "with servers and --wait: wait until this `server` is up at every node")
 	addJSONFlag(cmd)
 	return cmd
 }
@@ -104,15 +115,13 @@ func printStatus(p page, s control.Status, parts []string, now time.Time) {
 	}
 	if all {
 		printHead(p, &s, now)
+		printNotices(p, s, now)
 	}
 	if s.Shadow != nil && show("services") {
 		printShadow(p, s.Shadow, !all, now)
 	}
 	if show("services") {
 		printServices(p, s, !all)
-	}
-	if all {
-		printNotices(p, s, now)
 	}
 	if show("services") {
 		printGroups(p, s.Groups)
@@ -163,7 +172,7 @@ func printHead(p page, s *control.Status, now time.Time) {
 	if c := s.Cluster; c != nil {
 		head += fmt.Sprintf("; %d of %d nodes are up", len(liveNodes(c)), len(c.Nodes))
 	}
-	if leading := len(control.GroupAlarms(s.Alarms, s.Node)); leading > 0 {
+	if leading := len(control.Faults(s.Alarms, s.Node)); leading > 0 {
 		head += "; " + count(leading, "alarm")
 	}
 	if s.State != "running" || p.wide() {
@@ -233,7 +242,8 @@ func printServices(p page, s control.Status, list bool) {
 			unverified++
 		}
 		lacksEvidence := svc.State == control.StateUnverified && unverified <= maxListedRows && s.Shadow == nil
-		if svc.Odd() || svc.State == control.StateDown || svc.State == control.StateDegraded || lacksEvidence {
+		isExplained := svc.State == control.StateUp && len(odd) >= maxListedRows // The alarms above have the cause.
+		if (svc.Odd() && !isExplained) || svc.State == control.StateDown || svc.State == control.StateDegraded || lacksEvidence {
 			odd = append(odd, row)
 		} else {
 			rows = append(rows, row)
@@ -254,7 +264,10 @@ func printServices(p page, s control.Status, list bool) {
 	}
 	tableIfAny(p, header, append(odd, rows...))
 	if len(rows) < n {
-		p.say("%d of %d services %s, with no fault on this node: rhid status services", n, len(s.Services), announced)
+		if len(odd) < maxListedRows {
+			announced += ", with no fault on this node"
+		}
+		p.say("%d of %d services %s: rhid status services", n, len(s.Services), announced)
 	}
 	fmt.Fprintln(p)
 }
@@ -269,17 +282,22 @@ func serviceRow(p page, s *control.Status, svc *control.Service) []string {
 	case s.Shadow != nil:
 		return append(row, roleHere(svc, s.Node), svc.Summary)
 	default:
-		return append(row, cmp.Or(svc.Summary, describeUnusualRole(s.Node, svc.Roles[s.Node])))
+		return append(row, cmp.Or(svc.Summary, describeUnusualRole(s.Node, svc)))
 	}
 }
 
-// describeUnusualRole returns a note on this node's role, or "" if it is active or a standby.
-func describeUnusualRole(node string, role control.Role) string {
-	switch role {
+// describeUnusualRole returns a note on this node's role, or "" if it is active or a standby. A hold-down matters only to a service that
+// will return to this node.
+func describeUnusualRole(node string, svc *control.Service) string {
+	switch role := svc.Roles[node]; role {
 	case control.RoleFailed:
 		return node + " cannot serve it"
-	case control.RoleDrained, control.RoleHeldDown, control.RoleHandingOver:
+	case control.RoleDrained, control.RoleHandingOver:
 		return node + " is " + string(role)
+	case control.RoleHeldDown:
+		if svc.Election == nil || svc.Election.Returning[node] != "" {
+			return node + " is " + string(role)
+		}
 	case control.RoleActive, control.RoleStandby:
 	}
 	return ""

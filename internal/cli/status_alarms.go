@@ -6,36 +6,44 @@ import (
 	"strings"
 	"time"
 
+	"rhid/internal/alarm"
 	"rhid/internal/api/control"
+	"rhid/internal/sys/prose"
 )
 
-// printAlarms lists the leading alarms, the critical ones first, each with the alarms that it has caused and with its
-// advice. It lists the first few of each code and counts the rest, so that a fault that affects hundreds of services
-// does not hide another. self is the node whose alarms name no node.
+// maxFollowerLines is the number of a fault's effects with one code above which they share a line.
+const maxFollowerLines = 3
+
+// printAlarms lists the faults, the critical ones first, each with the alarms that it has caused and with its advice. self is the node
+// whose alarms name no node.
 func printAlarms(p page, alarms []control.Alarm, self string, now time.Time) {
-	list := alarmList{page: p, now: now}
+	list := alarmList{page: p, now: now, command: "rhid status"}
 	list.printAll(alarms, self)
 }
 
-// alarmList prints groups of alarms, and remembers what it has printed.
+// alarmList prints faults, and remembers what it has printed.
 type alarmList struct {
 	page
 
-	adviceFirst bool // The advice comes before the alarms that the leading one has caused.
+	command     string // that prints the list, and that the advice therefore leaves out
+	adviceFirst bool   // The advice comes before the alarms that the leading one has caused.
 
 	now     time.Time
 	drift   bool              // the nodes' configurations differ
-	counts  map[string]int    // the groups of each code, including those that there was no room for
+	counts  map[string]int    // the faults of each code, including those that there was no room for
 	advised map[string]string // for each advice, the alarm that it was printed with
 }
 
+// printAll lists the first few faults of each code and counts the rest, so that hundreds of them do not hide another.
 func (l *alarmList) printAll(alarms []control.Alarm, self string) {
 	l.counts = map[string]int{}
 	l.advised = map[string]string{}
 	l.drift = slices.ContainsFunc(alarms, func(a control.Alarm) bool { return a.Code == control.AlarmDigestDiffers })
 	alarms = slices.SortedStableFunc(slices.Values(alarms), func(a, b control.Alarm) int { return alarmOrder(a.Code) - alarmOrder(b.Code) })
-	for _, group := range control.GroupAlarms(alarms, self) {
-		l.print(&group)
+	for _, fault := range control.Faults(alarms, self) {
+		if l.counts[fault.Code]++; l.counts[fault.Code] <= maxListedRows || l.wide() {
+			l.print(&fault)
+		}
 	}
 	for _, code := range slices.Sorted(maps.Keys(l.counts)) {
 		if l.counts[code] > maxListedRows && !l.wide() {
@@ -44,36 +52,68 @@ func (l *alarmList) printAll(alarms []control.Alarm, self string) {
 	}
 }
 
-// admit counts a group, and reports whether there is room for it.
-func (l *alarmList) admit(g *control.AlarmGroup) bool {
-	l.counts[g.Code]++
-	return l.counts[g.Code] <= maxListedRows || l.wide()
-}
-
-func (l *alarmList) print(g *control.AlarmGroup) {
-	if !l.admit(g) {
-		return
-	}
-	details := l.details(g)
-	if l.drift && g.Row().FromDrift {
+func (l *alarmList) print(f *control.Fault) {
+	details := l.details(&f.AlarmGroup)
+	if l.drift && f.Row().FromDrift {
 		details += " (the configurations differ: see digest-differs)"
 	}
-	l.say("ALARM %s [%s]: %s", alarmSubject(g, l.now), control.Severity(g.Code), details)
-	if l.adviceFirst {
-		l.printAdvice(g)
+	l.say("ALARM %s [%s]: %s", alarmSubject(&f.AlarmGroup, l.now), f.Worst, details)
+	if l.wide() {
+		l.printEach(f.Repeats)
+	} else if f.Repeats != nil {
+		l.say("  Likewise: %s", listSubjects(f.Repeats))
 	}
-	for i := range g.Followers {
-		if follower := &g.Followers[i]; l.admit(follower) {
-			l.say("  - %s: %s", alarmSubject(follower, l.now), l.details(follower))
+	if l.adviceFirst {
+		l.printAdvice(&f.AlarmGroup)
+	}
+	l.printFollowers(f.Followers)
+	if !l.adviceFirst {
+		l.printAdvice(&f.AlarmGroup)
+	}
+}
+
+func (l *alarmList) printFollowers(followers []control.AlarmGroup) {
+	var codes []string
+	byCode := map[string][]control.AlarmGroup{}
+	for _, g := range followers {
+		if byCode[g.Code] == nil {
+			codes = append(codes, g.Code)
+		}
+		byCode[g.Code] = append(byCode[g.Code], g)
+	}
+	for _, code := range codes {
+		groups := byCode[code]
+		if len(groups) <= maxFollowerLines || l.wide() {
+			l.printEach(groups)
+			continue
+		}
+		l.printEach(groups[:1])
+		l.say("    Likewise: %s", listSubjects(groups[1:]))
+	}
+}
+
+func (l *alarmList) printEach(groups []control.AlarmGroup) {
+	for i := range groups {
+		l.say("  - %s: %s", alarmSubject(&groups[i], l.now), l.details(&groups[i]))
+	}
+}
+
+func listSubjects(groups []control.AlarmGroup) string {
+	var subjects []string
+	for i := range groups {
+		subject := groups[i].Subject()
+		if subject == "" {
+			subject = groups[i].Title()
+		}
+		if !slices.Contains(subjects, subject) {
+			subjects = append(subjects, subject)
 		}
 	}
-	if !l.adviceFirst {
-		l.printAdvice(g)
-	}
+	return prose.List(subjects, maxListedRows)
 }
 
 func (l *alarmList) printAdvice(g *control.AlarmGroup) {
-	advice := g.FullAdvice()
+	advice := alarm.AdviceFor(l.command, g.FullAdvice())
 	if first, repeated := l.advised[advice]; repeated && !l.wide() {
 		l.say("  Advice: as for %s.", first)
 		return

@@ -77,6 +77,7 @@ type Checks interface {
 	Status() []checks.Status
 	Recent(id string) []checks.Result
 	Expiring() map[string]string
+	ProxyServers() map[string]*checks.ProxyServers
 	Feed(id string, c checks.Counts, at time.Time) bool
 	Progress() uint64
 	Run(context.Context) error

@@ -32,5 +32,5 @@ func (q *queries) gatherUnwatched(ctx context.Context, cfg *config.Config) docto
 	if !doctor.UsesWatchExit(cfg) {
 		return nil
 	}
-	return gather(ctx, q, askUnwatched, q.ownUnwatched)
+	return gather(ctx, q, askUnwatched, "", q.ownUnwatched)
 }

@@ -11,7 +11,9 @@ const gatherTimeout = 2 * time.Second
 
 // gather returns this node's own answer and those of its live peers, by node. A node that cannot answer is left out, as is one whose
 // release does not know the subject.
-func gather[Answer any](ctx context.Context, q *queries, subject string, own func(context.Context) (Answer, error)) map[string]Answer {
+func gather[Answer any](
+	ctx context.Context, q *queries, subject, request string, own func(context.Context) (Answer, error),
+) map[string]Answer {
 	ctx, cancel := context.WithTimeout(ctx, gatherTimeout)
 	defer cancel()
 	var mu sync.Mutex
@@ -21,7 +23,7 @@ func gather[Answer any](ctx context.Context, q *queries, subject string, own fun
 		if node == q.peers.Self {
 			answer, err = own(ctx)
 		} else {
-			err = q.peers.AskInto(ctx, node, subject, "", &answer)
+			err = q.peers.AskInto(ctx, node, subject, request, &answer)
 		}
 		mu.Lock()
 		defer mu.Unlock()

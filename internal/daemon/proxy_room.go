@@ -44,7 +44,7 @@ func (q *queries) gatherRooms(ctx context.Context, cfg *config.Config) doctor.Ro
 	if len(q.peers.Live()) == 0 || !doctor.UsesHAProxy(cfg) {
 		return nil
 	}
-	all := gather(ctx, q, askRoom, q.ownRooms)
+	all := gather(ctx, q, askRoom, "", q.ownRooms)
 	maps.DeleteFunc(all, func(_ string, rooms map[string]doctor.Room) bool { return len(rooms) == 0 })
 	return all
 }

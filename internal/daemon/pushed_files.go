@@ -16,5 +16,5 @@ func answerPushedFiles(context.Context, string, string) ([]byte, error) {
 }
 
 func (q *queries) gatherPushedFiles(ctx context.Context) doctor.PushedFiles {
-	return gather(ctx, q, askPushedFiles, func(context.Context) (pushed.State, error) { return pushed.Read(pushed.Path), nil })
+	return gather(ctx, q, askPushedFiles, "", func(context.Context) (pushed.State, error) { return pushed.Read(pushed.Path), nil })
 }

@@ -37,6 +37,7 @@ func (d *Daemon) alarmSnapshot(ctx context.Context, vips func() []announce.VIPSt
 	if err := d.inLoop(ctx, func(l *loop) error { l.fill(s); overrides = l.engine.Overrides(); return nil }); err != nil {
 		return nil, err
 	}
+	s.Servers = d.runner.ProxyServers()
 	s.VIPs = vips()
 	for i := range s.VIPs {
 		if corrected, ok := s.Overruled[s.VIPs[i].Prefix]; ok {

@@ -119,7 +119,7 @@ func (d *Daemon) createParts(self string) {
 		askChecks: d.answerChecks, askDoctor: d.answerDoctor, askRoom: d.answerRoom, askDrill: d.answerDrill, askServable: d.answerServable,
 		peers.SubjectLocal: d.answerLocal, recording.SubjectAlarms: d.alarms.Answer, replication.SubjectJournal: d.journals.AnswerJournal,
 		replication.SubjectCopy: d.journals.ReceivePush, replication.SubjectArchive: d.journals.AnswerArchive,
-		askUnwatched: d.answerUnwatched, askPushedFiles: answerPushedFiles,
+		askUnwatched: d.answerUnwatched, askPushedFiles: answerPushedFiles, askServers: d.answerServers,
 		askLatency: func(_ context.Context, _, request string) ([]byte, error) { return d.latency.Load().Answer(request) },
 	}
 	if d.standby != nil {

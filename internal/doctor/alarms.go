@@ -72,26 +72,11 @@ func (v *clusterView) alarms() []control.Alarm {
 	return alarms
 }
 
-// asSymptoms returns a copy of the alarms, with what the table of causes needs and they lack: the service of a foreign route,
-// and the cause proxy-down of an outage, if that is why each of the service's nodes cannot serve.
+// asSymptoms is control.AsSymptoms, with the service of a foreign route.
 func (v *clusterView) asSymptoms(alarms []control.Alarm) []control.Alarm {
-	alarms = slices.Clone(alarms)
-	hasDeadProxy := map[string]bool{}
-	hasOtherFault := map[string]bool{}
+	alarms = control.AsSymptoms(alarms)
 	for i := range alarms {
-		if a := &alarms[i]; a.Code == control.AlarmCannotServe && a.Cause == alarm.CauseProxyDown {
-			hasDeadProxy[a.Service] = true
-		} else if a.Code == control.AlarmCannotServe {
-			hasOtherFault[a.Service] = true
-		}
-	}
-	for i := range alarms {
-		a := &alarms[i]
-		isOutage := a.Code == control.AlarmNoHolder || a.Code == control.AlarmAllDown
-		if isOutage && hasDeadProxy[a.Service] && !hasOtherFault[a.Service] {
-			a.Cause = alarm.CauseProxyDown
-		}
-		if a.Code == control.AlarmStranger {
+		if a := &alarms[i]; a.Code == control.AlarmStranger {
 			a.Service = v.serviceWithVIP(a.What)
 		}
 	}
@@ -112,13 +97,10 @@ func (v *clusterView) alarmFinding(g *control.AlarmGroup) control.Finding {
 	row := g.Row()
 	f := control.Finding{
 		Severity: control.FindingSeverity(row.Grade), Code: g.Code, Cause: string(g.Cause), Service: g.Service, Router: g.Router,
-		Advice: g.FullAdvice(), Alarm: g.ID(),
+		Advice: alarm.AdviceFor("rhid doctor", g.FullAdvice()), Alarm: g.ID(),
 	}
 	v.blame(&f, g)
-	subject := g.Subject()
-	if g.Service != "" && subject == g.Service+"@"+g.AffectedNode {
-		subject = g.Service
-	}
+	subject := g.BareSubject()
 	if subject == f.Node || strings.HasSuffix(f.About, ":"+subject) {
 		subject = ""
 	}
@@ -155,9 +137,11 @@ func (v *clusterView) blame(f *control.Finding, g *control.AlarmGroup) {
 		f.RunOn = v.self
 	case slices.Contains([]string{control.AlarmStranger, control.AlarmSplit, control.AlarmCovered}, g.Code):
 		f.About = "vip:" + g.What
+	case g.Code == control.AlarmServerDown && g.Cause != alarm.CauseOneNode:
+		f.About = "server:" + g.What
 	case g.Cause == alarm.CauseEveryFirewall:
 		f.SetNodes(sortedSet(slices.Concat(affected, g.InvolvedNodes))...)
-	case g.Service != "" && (affected == nil || onlyWitnesses(&g.Alarm)):
+	case g.Service != "" && (affected == nil || g.OnlyNamesWitnesses()):
 		f.About = "service:" + g.Service
 	case affected == nil:
 		f.About = "cluster"
@@ -176,12 +160,6 @@ func (v *clusterView) includesWholeSite(nodes []string) bool {
 	site := v.node(nodes[0]).Site
 	members := v.namesOf(func(n *control.Node) bool { return n.Site == site && v.isLive(n.Name) })
 	return site != "" && len(members) > 1 && !slices.ContainsFunc(members, func(name string) bool { return !slices.Contains(nodes, name) })
-}
-
-// onlyWitnesses reports whether an alarm names a node that is not at fault.
-func onlyWitnesses(a *control.Alarm) bool {
-	keepsService := a.Code == control.AlarmHandoverBlocked || a.Code == control.AlarmMoveUndone
-	return keepsService || slices.Contains([]alarm.Cause{alarm.CauseRouters, alarm.CausePartialLoss, alarm.CauseFlapping}, a.Cause)
 }
 
 // isLostByAllItsNodes reports whether several nodes have lost their session with a router, and no live node still has one.

@@ -16,7 +16,7 @@ import (
 // This file puts each finding under its cause, by the same table as the alarms, and sorts the causes.
 
 // maxEffects limits the effects of one cause: a dead node has some for each of its services.
-const maxEffects = 40
+const maxEffects = 500
 
 // fact is a finding that does not stand for a single group of alarms.
 type fact struct {
@@ -27,8 +27,9 @@ type fact struct {
 
 // fault is a cause with its effects.
 type fault struct {
-	cause   control.Finding
-	effects []control.Finding
+	cause     control.Finding
+	effects   []control.Finding
+	repeatKey string // what it has in common with the same fault of other services or routers; "" if it stands alone
 }
 
 // WithoutDaemon puts each finding of a host on which rhid does not run under its cause.
@@ -91,7 +92,10 @@ func (v *clusterView) findFaults(alarms []control.Alarm, facts []fact) (faults [
 		return v.alarmFinding(g)
 	}
 	for _, group := range control.GroupAlarms(linked, v.self) {
-		f := fault{cause: findingOf(&group)}
+		f := fault{cause: findingOf(&group), repeatKey: group.RepeatKey()}
+		if byID[group.ID()] != nil {
+			f.repeatKey = repeatKey(&f.cause)
+		}
 		for i := range group.Followers {
 			f.effects = append(f.effects, findingOf(&group.Followers[i]))
 		}
@@ -147,7 +151,7 @@ func rootsOfOwners(roots, owners []int) []int {
 func joinRepeats(faults []fault) (joined []fault) {
 	index := map[string]int{}
 	for _, f := range faults {
-		key := repeatKey(&f.cause)
+		key := f.repeatKey
 		if i, known := index[key]; known && key != "" {
 			joined[i].effects = slices.Concat(joined[i].effects, []control.Finding{f.cause}, f.effects)
 			continue
@@ -158,22 +162,16 @@ func joinRepeats(faults []fault) (joined []fault) {
 	return joined
 }
 
-// repeatKey returns what the repeats of a finding have in common, or "" if it stands alone.
+// repeatKey is control.AlarmGroup.RepeatKey for a fact.
 func repeatKey(f *control.Finding) string {
-	key := fmt.Sprint(f.Severity, " ", f.Code, " ", f.Cause, " ")
+	key := fmt.Sprint(f.Severity, " ", f.Code, " ", f.Cause, " ", f.AllNodes())
 	switch {
-	case f.Code == control.AlarmStranger:
-		return key + f.About
 	case f.Router != "" || f.Cause == causeEveryPeer:
-		return key + fmt.Sprint(f.AllNodes(), f.Correction)
-	case f.Service == "", control.Severity(f.Code) == control.Critical && f.Cause == "": // Two outages may have two causes.
+		return key + f.Correction
+	case f.Service == "":
 		return ""
-	case f.Alarm == "":
-		return key + fmt.Sprint(f.AllNodes(), strings.ReplaceAll(f.Correction, " "+Quote(f.Service), ""))
-	case f.About != "":
-		return key
 	default:
-		return key + fmt.Sprint(f.AllNodes())
+		return key + strings.ReplaceAll(f.Correction, " "+Quote(f.Service), "")
 	}
 }
 

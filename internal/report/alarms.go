@@ -46,7 +46,7 @@ func (s *Snapshot) Raised() []control.Alarm {
 	out = s.addFullServers(out)
 	return slices.Concat(out, s.refusalAlarms(out), s.neighbourAlarms(), s.foreignRouteAlarms(), s.hostAlarms(), s.Alarms, s.dnsAlarms(),
 		s.linkAlarms(), s.degradedAlarms(), blindAlarm(s.Checks), s.clusterAlarms(), s.driftAlarms(), s.forwardingAlarms(), s.groupAlarms(),
-		s.neverReachedAlarms(), s.fullLinkAlarms(), s.stallAlarms(), s.lineAlarms())
+		s.neverReachedAlarms(), s.fullLinkAlarms(), s.stallAlarms(), s.lineAlarms(), s.serverAlarms())
 }
 
 // alarmAt returns an alarm about one node's part in a service.
@@ -190,7 +190,11 @@ func (s *Snapshot) degradedAlarms() []control.Alarm {
 	var out []control.Alarm
 	for i := range s.Services {
 		if r := &s.Services[i]; !r.Degraded.IsZero() {
-			out = append(out, r.Alarm(control.AlarmDegraded, r.Degraded, s.whyDegraded(r)))
+			a := r.Alarm(control.AlarmDegraded, r.Degraded, s.whyDegraded(r))
+			if slices.ContainsFunc(r.Model.Members, func(id string) bool { return s.Checks[id].OnBackups }) {
+				a.Cause = alarm.CauseOnBackups
+			}
+			out = append(out, a)
 		}
 	}
 	return out

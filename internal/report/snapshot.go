@@ -45,7 +45,8 @@ type Snapshot struct {
 	Neighbours           []bgp.NeighbourStatus
 	Exportable           []netip.Prefix // prefixes that the BGP export filter permits
 	BFD                  []bfd.Status
-	Runs                 map[string]checks.Status // status of the reported checks, by ID
+	Runs                 map[string]checks.Status        // status of the reported checks, by ID
+	Servers              map[string]*checks.ProxyServers // by the ID of a check
 	Strangers            ForeignRoutes
 	Host                 []string         // problems with the host's settings
 	Unread               []string         // OSPF daemons whose VIP routes are not read back

@@ -94,6 +94,7 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 	e.dns(snap, st.DNS)
 	e.paths(st.Services)
 	e.checks(snap.Runs)
+	e.servers(snap)
 	e.neighbours(st.Neighbours)
 	if snap.View != nil {
 		e.cluster(snap.View)

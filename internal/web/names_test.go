@@ -12,6 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/santhosh-tekuri/jsonschema/v6"
 
+	"rhid/checks"
 	"rhid/internal/api/control"
 	"rhid/internal/config"
 	"rhid/internal/failover/status"
@@ -45,6 +46,8 @@ func TestQueriesNameMetricsThatExist(t *testing.T) {
 		control.Alarm{Code: control.AlarmNoStandby, Drill: true}, control.Alarm{Code: control.AlarmAllDown, Service: "s0"})
 	snap.PeerAlarms = []control.Alarm{{Code: control.AlarmNeighbourDown, Node: "lb-2"}}
 	snap.Services[0].Model.Conf.KeepConnections = true
+	snap.Services[0].Model.Members = append(snap.Services[0].Model.Members, "proxy")
+	snap.Servers = map[string]*checks.ProxyServers{"proxy": {List: []checks.ProxyServer{{Backend: "atm", Name: "one"}}}}
 	_, text := scrape(t, staticSource{snap: snap})
 	snap.Shadow = &control.Shadow{Services: []control.ShadowService{{Name: "atm"}}}
 	_, ofShadow := scrape(t, staticSource{snap: snap})

@@ -172,6 +172,9 @@ func (s *server) buildView(ctx context.Context, find string) (*view, error) {
 	own.CountConnections(snap, s.src.Connections(ctx))
 	v.Reports = s.hosts(ctx, host{Local: own, Node: v.Node}, v.Hosts)
 	v.countConnections()
+	if len(snap.Servers) > 0 {
+		v.Servers = listServers(s.servers.latest(ctx, s.src), find)
+	}
 	v.groupAlarms()
 	v.events(s.src.RecordedEvents())
 	held = slices.DeleteFunc(held, func(h control.Held) bool { return h.Node == "" })

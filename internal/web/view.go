@@ -28,6 +28,7 @@ type view struct {
 	Intents   []control.Intent
 	Services  []row
 	Names     nameList
+	Servers   serverList
 	More      int // matching services omitted from Services
 	Matches   int // services that match the search
 	Announced int

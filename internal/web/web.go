@@ -45,9 +45,10 @@ type server struct {
 	log   *slog.Logger
 	pages map[string]*template.Template // by language
 
-	mu     sync.Mutex
-	cache  map[string]renderedPage
-	others map[string]*peerQuery // by name
+	mu      sync.Mutex
+	cache   map[string]renderedPage
+	others  map[string]*peerQuery // by name
+	servers serverQuery
 }
 
 // route is one HTTP endpoint.

@@ -147,6 +147,20 @@ tests:
             exp_annotations: {summary: "a2 is up and cannot serve 1 of its services; rhid status names the cause"}
           - exp_labels: {severity: warning, node: b1}
             exp_annotations: {summary: "b1 is up and cannot serve 1 of its services; rhid status names the cause"}
+  - name: a server that is down is one alert, and a draining one is none
+    interval: 1m
+    input_series:
+      - {series: 'rhid_server_state{service="atm",backend="atm",server="atm-1",role="active",state="down",instance="a"}', values: "1x2"}
+      - {series: 'rhid_server_state{service="atm",backend="atm",server="atm-1",role="backup",state="down",instance="b"}', values: "1x2"}
+      - {series: 'rhid_server_state{service="atm",backend="atm",server="atm-2",role="active",state="draining",instance="a"}', values: "1x2"}
+      - {series: 'rhid_leading_alarms{code="server-down",severity="warning",instance="a"}', values: "1x2"}
+    alert_rule_test:
+      - {eval_time: 2m, alertname: RhidAlarm}
+      - eval_time: 2m
+        alertname: RhidServerDown
+        exp_alerts:
+          - exp_labels: {severity: warning, backend: atm, server: atm-1}
+            exp_annotations: {summary: "server atm/atm-1 is down; rhid status servers shows at which nodes"}
   - name: differing configurations are one alert
     interval: 1m
     input_series:

@@ -97,6 +97,13 @@ groups:
             rhid_service_cannot_serve
               * ignoring (cluster_id, service, node, reason) group_left (cluster_id) topk without (cluster_id) (1, rhid:target:info)
             or ignoring (cluster_id) rhid_service_cannot_serve)
+      - record: cluster:rhid_server_state:down
+        expr: |
+          max without (instance, role, state) (
+            rhid_server_state{state="down"}
+              * ignoring (cluster_id, service, backend, server, role, state) group_left (cluster_id)
+                topk without (cluster_id) (1, rhid:target:info)
+            or ignoring (cluster_id) rhid_server_state{state="down"})
       - record: cluster:rhid_service_handover:max
         expr: |
           max without (instance) (
@@ -371,6 +378,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.node }} is up and cannot serve {{ $value }} of its services; rhid status names the cause"
+      - alert: RhidServerDown
+        expr: max without (service) (cluster:rhid_server_state:down)
+        for: 30s
+        labels: {severity: warning}
+        annotations:
+          summary: "server {{ $labels.backend }}/{{ $labels.server }} is down; rhid status servers shows at which nodes"
       - alert: RhidConfigDiffers
         expr: max without (code) (cluster:rhid_alarms:max{code="digest-differs"}) > 0
         for: 1m
@@ -417,9 +430,9 @@ groups:
       # rhid's other alarms.
       - alert: RhidAlarm
         expr: |
-          (rhid_leading_alarms{severity="warning",code!~"cannot-serve|no-standby|digest-differs"} > 0)
+          (rhid_leading_alarms{severity="warning",code!~"cannot-serve|no-standby|digest-differs|server-down"} > 0)
             * ignoring (cluster_id, code, severity) group_left (cluster_id) topk without (cluster_id) (1, rhid:target:info)
-          or ignoring (cluster_id) (rhid_leading_alarms{severity="warning",code!~"cannot-serve|no-standby|digest-differs"} > 0)
+          or ignoring (cluster_id) (rhid_leading_alarms{severity="warning",code!~"cannot-serve|no-standby|digest-differs|server-down"} > 0)
         for: 1m
         labels: {severity: warning}
         annotations:

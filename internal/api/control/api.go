@@ -268,7 +268,8 @@ const (
 	AlarmCovered        = "vip-covered"  // a router has a less specific prefix that covers a VIP
 	AlarmSplit          = "vip-split"    // a router has a more specific prefix within a VIP
 	AlarmLinkDown       = "link-down"
-	AlarmLinkFull       = "link-full"     // a link stays above the limit of its load check
+	AlarmLinkFull       = "link-full" // a link stays above the limit of its load check
+	AlarmServerDown     = "server-down"
 	AlarmLineUnstable   = "line-unstable" // the line between two sites keeps going silent
 	AlarmOverloaded     = "overloaded"
 	AlarmConfig         = "config"  // a reload was refused

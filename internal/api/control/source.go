@@ -20,6 +20,8 @@ type Source interface {
 	Held(ctx context.Context, since time.Time) ([]Held, error)
 	RecentOutages(ctx context.Context, since time.Time) ([]ServiceOutage, error)
 	Checks(ctx context.Context, of, node string) ([]CheckState, error)
+	// Servers asks every node for the servers behind its HAProxy, and for its connections to some further addresses or subnets.
+	Servers(ctx context.Context, addresses []string) (Servers, error)
 	TestCheck(ctx context.Context, name string) ([]CheckTest, error)
 	Preview(ctx context.Context, configuration string) (services.Outlook, error)
 	// PreviewRollout predicts the result of giving every node a configuration, by a reload or a restart.

@@ -50,6 +50,11 @@ func (c *Client) Explain(ctx context.Context, service string) (control.Explanati
 	return ask[control.Explanation](ctx, c, http.MethodGet, "/v1/services/"+url.PathEscape(service), nil)
 }
 
+// Servers lists the servers behind the nodes' HAProxy, and whatever else the nodes are connected to at some addresses or subnets.
+func (c *Client) Servers(ctx context.Context, addresses []string) (control.Servers, error) {
+	return ask[control.Servers](ctx, c, http.MethodGet, "/v1/servers?"+url.Values{"address": addresses}.Encode(), nil)
+}
+
 // Events returns events after since, waiting up to wait for the first.
 func (c *Client) Events(ctx context.Context, since uint64, wait time.Duration) ([]control.Event, error) {
 	q := url.Values{"since": {strconv.FormatUint(since, 10)}, "wait": {wait.String()}}

@@ -37,6 +37,7 @@ func queryParameters() map[string][]queryParameter {
 		"/v1/held":            {{"since", "24h", "how far back"}},
 		"/v1/outages":         {{"since", "10m", "how far back"}},
 		"/v1/checks":          {{"of", "atm", "a service"}, {"node", "lb-1", "the host that is asked; by default this one"}},
+		"/v1/servers":         {{"address", "10.9.1.0/24", "also count the connections to this address or subnet; may be repeated"}},
 		"/v1/foresee":         {{"fail", "node:lb-1", "node:NAME, site:NAME or service:NAME@NODE; may be repeated"}},
 	}
 }

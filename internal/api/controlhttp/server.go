@@ -13,6 +13,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/pprof"
+	"slices"
 	"strconv"
 	"time"
 
@@ -171,6 +172,13 @@ func handleReadOnly(handle route, src control.Source) {
 	handle("GET /v1/checks", func(r *http.Request) (any, error) {
 		q := r.URL.Query()
 		return src.Checks(r.Context(), q.Get("of"), q.Get("node"))
+	})
+	handle("GET /v1/servers", func(r *http.Request) (any, error) {
+		addresses := r.URL.Query()["address"]
+		if i := slices.IndexFunc(addresses, func(text string) bool { return !control.IsAddress(text) }); i >= 0 {
+			return nil, &badRequest{fmt.Sprintf("address: %q is neither an address nor a subnet", addresses[i])}
+		}
+		return src.Servers(r.Context(), addresses)
 	})
 	handle("GET /v1/foresee", func(r *http.Request) (any, error) {
 		return src.Foresee(r.Context(), r.URL.Query()["fail"])

@@ -73,6 +73,10 @@ func (s *source) Intend(_ context.Context, i control.Intent) error {
 	return nil
 }
 
+func (s *source) Servers(context.Context, []string) (control.Servers, error) {
+	return control.Servers{Servers: []control.Server{}}, nil
+}
+
 func (s *source) Foresee(_ context.Context, f []string) (services.Outlook, error) {
 	return services.Outlook{Fail: f}, nil
 }

@@ -104,7 +104,7 @@ func (d *deployment) closePort(node string, s bankService) {
 }
 
 // loseServer silences one of atm's two servers in Beijing. HAProxy must close its terminals, so that they can connect to the other.
-// No node can see that fault, so it moves nothing, and is in no report.
+// It moves nothing, and is in no report. Only the active node has lost the server, so doctor must name that node.
 func (d *deployment) loseServer() {
 	d.allowLossesAt(atm.main)
 	recovery := d.plannedMoves("service:atm@" + atm.main)[0].Recovery
@@ -125,7 +125,8 @@ func (d *deployment) loseServer() {
 	if later := terminals.Stop(); len(later.Lost) > len(result.Lost) {
 		d.T.Errorf("more terminals were lost after %v: %v", deadServerWait, later)
 	}
-	d.consultDoctor(diagnosis{code: control.AlarmDegraded, nodes: []string{atm.main}, mayBeInvisible: true}, atm.main)
+	d.logf("before the repair:\n%s%s", d.awaitStatus("lb-sh-1", "the other nodes of its site reach it"), d.Hosts[atm.main].Ask("rhid status servers"))
+	d.consultDoctor(faultOn(control.AlarmServerDown, atm.main), atm.main, "lb-sh-1")
 	d.Must(atm.main, "nft delete table ip dead")
 }
 

@@ -78,6 +78,9 @@ func (d *deployment) runWeek() {
 
 	d.step("a proxy dies", d.killProxy)
 	d.step("a server dies", d.loseServer)
+	d.step("a busy server is deleted from the files", d.removeBusyServer)
+	d.step("replace a server", d.replaceServer)
+	d.step("release the application", d.releaseApplication)
 	d.step("a site's servers die", d.loseServersOfSite)
 	d.step("a site's last node fails the service that is active in both", d.failLastNodeOfSite)
 	d.step("a standby's firewall loses a port", d.blockStandby)

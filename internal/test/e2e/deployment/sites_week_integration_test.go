@@ -56,7 +56,7 @@ func (d *deployment) loseServersOfSite() {
 		d.T.Error("no alarm reports the dead servers")
 	}
 	d.logf("before the repair:\n%s", d.Hosts[operatorHost].Ask("rhid status"))
-	d.consultDoctor(faultOn(control.AlarmDegraded, "lb-bj-1", "lb-bj-2"), "lb-sh-1", operatorHost)
+	d.consultDoctor(diagnosis{code: control.AlarmServerDown, about: "server:atm/atm-1"}, "lb-sh-1", operatorHost)
 	for _, node := range d.nodes() {
 		d.Lab.Node(node).Must("nft", "delete table ip dead")
 	}

@@ -1,0 +1,122 @@
+// Package servers lists the servers behind the nodes' HAProxy, for `rhid status servers`. Each node reads its own on request, and the
+// node that was asked merges the answers, so gossip carries nothing about servers.
+package servers
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+
+	"rhid/checks"
+	"rhid/checks/probe"
+	"rhid/internal/api/control"
+	"rhid/internal/config/model"
+)
+
+// socketUser is implemented by the options of the haproxy check.
+type socketUser interface{ RuntimeSocket() string }
+
+// Read returns this node's servers, each with one entry in Nodes. known has the servers of the health checks' latest results, by check.
+// It also lists whatever the host is connected to at the wanted addresses or subnets.
+func Read(ctx context.Context, m *model.Model, known map[string]*checks.ProxyServers, wanted []string) ([]control.Server, error) {
+	fromSockets := readSockets(ctx, m)
+	connections, err := countConnections(m)
+	if err != nil {
+		return nil, err
+	}
+	at := func(s checks.ProxyServer, count int) []control.ServerAt {
+		return []control.ServerAt{{Node: m.Self.Name, Site: m.Self.Site, Backup: s.Backup, State: s.State, Why: s.Why, Connections: count}}
+	}
+	var all []control.Server
+	for _, service := range m.Services {
+		for _, s := range OfService(service, known) {
+			if fresh, found := fromSockets[[2]string{s.Backend, s.Name}]; found {
+				s = fresh
+			} else if s.State == checks.ServerMaintenance && len(fromSockets) > 0 { // a spare slot of a server-template
+				continue
+			}
+			// HAProxy's own count applies if it runs in a container, whose sockets the host does not list.
+			count := max(connections.to(s.Address), s.Sessions)
+			all = append(all, control.Server{
+				Services: []string{service.Name}, Backend: s.Backend, Name: s.Name, Address: s.Address, Nodes: at(s, count),
+			})
+		}
+	}
+	for address, count := range connections.unlisted(slices.Collect(maps.Values(fromSockets)), wanted) {
+		all = append(all, control.Server{Address: address, Nodes: at(checks.ProxyServer{State: control.ServerRemoved}, count)})
+	}
+	return merge(all), nil
+}
+
+// OfService returns the servers that the health checks of a service have last seen.
+func OfService(service *model.Service, known map[string]*checks.ProxyServers) (all []checks.ProxyServer) {
+	for _, id := range service.Members {
+		if servers := known[id]; servers != nil {
+			all = append(all, servers.List...)
+		}
+	}
+	return all
+}
+
+// readSockets asks each HAProxy once, and returns the servers by backend and name. The health checks report one that does not answer.
+func readSockets(ctx context.Context, m *model.Model) map[[2]string]checks.ProxyServer {
+	all := map[[2]string]checks.ProxyServer{}
+	isRead := map[string]bool{"": true}
+	for _, service := range m.Services {
+		for _, leaf := range m.Config.Leaves(service.Conf) {
+			user, isHAProxy := leaf.Check.Options.(socketUser)
+			if !isHAProxy || isRead[user.RuntimeSocket()] {
+				continue
+			}
+			isRead[user.RuntimeSocket()] = true
+			servers, _ := probe.HAProxyServers(ctx, user.RuntimeSocket()) //nolint:errcheck // see above
+			for _, s := range servers {
+				all[[2]string{s.Backend, s.Name}] = s
+			}
+		}
+	}
+	return all
+}
+
+// Merge combines the nodes' answers. mayRun names the nodes that should have given one.
+func Merge(answers map[string][]control.Server, mayRun []string) control.Servers {
+	var all []control.Server
+	for _, node := range slices.Sorted(maps.Keys(answers)) {
+		all = append(all, answers[node]...)
+	}
+	result := control.Servers{Servers: merge(all)}
+	for _, node := range mayRun {
+		if _, hasAnswered := answers[node]; !hasAnswered {
+			result.Unanswered = append(result.Unanswered, node)
+		}
+	}
+	return result
+}
+
+// merge makes one entry of those with the same name and address. Two sites may give one name to different servers.
+func merge(all []control.Server) []control.Server {
+	merged := []control.Server{}
+	index := map[[2]string]int{}
+	for _, s := range all {
+		key := [2]string{s.Title(), s.Address}
+		i, isKnown := index[key]
+		if !isKnown {
+			i = len(merged)
+			index[key] = i
+			merged = append(merged, control.Server{Backend: s.Backend, Name: s.Name, Address: s.Address})
+		}
+		into := &merged[i]
+		into.Services = slices.Compact(slices.Sorted(slices.Values(slices.Concat(into.Services, s.Services))))
+		for _, at := range s.Nodes {
+			if !slices.ContainsFunc(into.Nodes, func(other control.ServerAt) bool { return other.Node == at.Node }) {
+				into.Nodes = append(into.Nodes, at)
+				into.Connections += at.Connections
+			}
+		}
+	}
+	slices.SortStableFunc(merged, func(a, b control.Server) int {
+		return cmp.Or(slices.Compare(a.Services, b.Services), cmp.Compare(a.Title(), b.Title()))
+	})
+	return merged
+}
