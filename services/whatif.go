@@ -219,6 +219,18 @@ type Outlook struct {
 	Failing []string `json:"failing,omitzero"`
 
 	Names []NameEffect `json:"names,omitempty"` // filled in by callers that steer DNS names
+
+	// Network is nil unless a service with a VIP moves, and in the answers of daemons before 0.10.0.
+	Network *NetworkOutages `json:"network,omitempty"`
+}
+
+// NetworkOutages are the longest waits of a client after one fault that only the probes notice, in milliseconds. They are all 0 if path
+// probes are off.
+type NetworkOutages struct {
+	BlackHoleMS     int64 `json:"black_hole_ms"`     // also a refused route, lost flows or a lost site
+	StalledRouterMS int64 `json:"stalled_router_ms"` // a router or gateway forwards nothing
+	// IntermittentMS is for the gaps of a fault that comes and goes, a fault of a single port, and one at the last node of a site.
+	IntermittentMS int64 `json:"intermittent_ms"`
 }
 
 // Predict compares the current plan with the plan after the failures.

@@ -48,6 +48,7 @@ func printed() []struct {
 		value   any
 	}{
 		{"rhid status", control.Status{}},
+		{"rhid status servers", control.Servers{}},
 		{"rhid explain SERVICE", control.Explanation{}},
 		{"rhid explain name:NAME", control.NameExplanation{}},
 		{"rhid events", control.Event{}},

@@ -169,11 +169,14 @@ func printEachOutlook(p page, all []services.Outlook, harmful []string) {
 	}
 	fmt.Fprintln(p)
 	var effects []services.Effect
+	var network *services.NetworkOutages
 	for _, o := range all {
 		effects = append(effects, o.Services...)
+		network = cmp.Or(network, o.Network)
 		printOutlook(p, keepChanges(o))
 	}
 	printOutageEstimates(p, effects)
+	printNetworkOutages(p, network)
 }
 
 // keepChanges returns an outlook without the expected outages, and without the services and names that it does not affect.
@@ -185,6 +188,7 @@ func keepChanges(o services.Outlook) services.Outlook {
 	for i := range o.Services {
 		o.Services[i].Recovery = nil
 	}
+	o.Network = nil
 	return o
 }
 
@@ -239,6 +243,7 @@ func printOutlook(w page, o services.Outlook) {
 		fmt.Fprintln(w, "no service moves, and nothing changes on this host")
 	}
 	printOutageEstimates(w, o.Services)
+	printNetworkOutages(w, o.Network)
 	printNameEffects(w, o.Names)
 	printStrandedFamilies(w, o.Names)
 	for i := range o.Groups {
@@ -313,6 +318,21 @@ func printOutageEstimates(w page, effects []services.Effect) {
 				"faster timers on the routers shorten these")
 		}
 	}
+}
+
+func printNetworkOutages(w page, n *services.NetworkOutages) {
+	switch {
+	case n == nil:
+		return
+	case *n == services.NetworkOutages{}:
+		w.say("cluster.path_probes is off, so a black hole or a refused route lasts until you act")
+		return
+	}
+	w.say("expected outage after a fault of the network, which the probes notice:")
+	w.say("  black hole, refused route, lost flows or lost site: up to %.1f s", float64(n.BlackHoleMS)/1000)
+	w.say("  router or gateway that forwards nothing: up to %.1f s", float64(n.StalledRouterMS)/1000)
+	w.say("  intermittent fault, or one at one port or a site's last node: up to %.1f s", float64(n.IntermittentMS)/1000)
+	w.say("  a fault that no move cures, or that no node sees, lasts until you act")
 }
 
 func printOutage(w page, fault string, o services.Outage) {

@@ -94,12 +94,35 @@ func (c *Config) AddOutageEstimates(outlook *services.Outlook, unverified map[st
 		}
 		s := byName[e.Service]
 		e.Recovery = new(c.EstimateOutages(s, e.Before[left], e.After[0]))
+		if !s.DNSOnly() {
+			outlook.Network = c.networkOutages()
+		}
 		if unverified[s.Name] || unverified[s.Of()] {
 			e.Recovery.SilentHost = c.SilentHostWithoutProbes(s, e.Before[left], e.After[0])
 		}
 		if c.losesSitePeerToo(outlook.Fail, e.Before[left]) {
 			c.addSecondLSA(s, &e.Recovery.SilentHost)
 		}
+	}
+}
+
+// networkOutages has the bounds of docs/getting-started/failures.md.
+func (c *Config) networkOutages() *services.NetworkOutages {
+	const (
+		takeover = 3 * time.Second // after a wait that precedes the failover
+		// quietPort is how long a port with rare clients may be silent before that counts as its failure.
+		quietPort = 20 * time.Second
+		// surveyTime is how long it takes to confirm that some flows are lost, and to move.
+		surveyTime = 4 * time.Second
+	)
+	if !c.Cluster.PathProbes {
+		return &services.NetworkOutages{}
+	}
+	loss := c.Cluster.LossTime
+	return &services.NetworkOutages{
+		BlackHoleMS:     (loss + surveyTime).Milliseconds(),
+		StalledRouterMS: (2*loss + takeover).Milliseconds(),
+		IntermittentMS:  (max(10*loss, quietPort) + takeover).Milliseconds(),
 	}
 }
 
