@@ -247,8 +247,8 @@ func printNextSteps(p page, dir string, setup *starter.Setup) {
 			fmt.Fprintf(p, "   FRR needs %s=yes in /etc/frr/daemons.\n", strings.Join(setup.FRRDaemons(), "=yes, "))
 			fmt.Fprintln(p, "   If a router has OSPF network statements, follow the note in its file.")
 		}
-		fmt.Fprintf(p, "2. On each node, install the package and %s, and run: sh %s host-NODE.conf\n",
-			strings.ToUpper(setup.OSPF.Daemon), starter.HostScriptName)
+		fmt.Fprintf(p, "2. On each node, install the package and %s, and run there:\n   rhid prepare-host host-NODE.conf\n",
+			strings.ToUpper(setup.OSPF.Daemon))
 		fmt.Fprintf(p, "   The host exports VIPs in %s; --allow chooses other ranges.\n", ranges)
 	} else {
 		fmt.Fprintf(p, "   It accepts VIPs in %s; --allow chooses other ranges.\n", ranges)
@@ -257,11 +257,9 @@ func printNextSteps(p page, dir string, setup *starter.Setup) {
 		}
 		fmt.Fprintln(p, "2. Install the package on each node.")
 	}
-	if setup.HasServersBySite() {
-		fmt.Fprintf(p, "   Copy its site's %s to /etc/haproxy/haproxy.cfg there, or merge\n", starter.HAProxySiteName("SITE"))
-		fmt.Fprintln(p, "   it, and reload HAProxy.")
-	} else if setup.UsesHAProxy() {
-		fmt.Fprintf(p, "   Copy %s to /etc/haproxy there, or merge it, and reload HAProxy.\n", starter.HAProxyName)
+	if setup.UsesHAProxy() {
+		fmt.Fprintln(p, "   Merge any HAProxy configuration that you have into the new files. To install")
+		fmt.Fprintf(p, "   them, add your nftables.conf, and run beside them: rhid-push-files %s\n", starter.ConfigName)
 	}
 	lastStep := "Consider keep_connections and monitoring; the file says how."
 	if setup.KeepConnections {

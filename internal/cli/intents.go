@@ -254,7 +254,7 @@ func newSwitchCmd() *cobra.Command {
 		return shift.apply(control.Intent{Kind: "pin", Subject: qualifiedSubject(args[0]), Arg: to, Clear: auto})
 	})
 	cmd.Flags().StringVar(&to, "to", "", "node or site:NAME to make active")
-	cmd.Flags().BoolVar(&auto, "auto", false, "return to the configured failover order")
+	cmd.Flags().BoolVar(&auto, "auto", false, "return to the configured takeover order")
 	shift.register(cmd)
 	must(cmd.RegisterFlagCompletionFunc("to", completeFlag(switchTargets)))
 	return cmd

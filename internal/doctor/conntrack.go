@@ -21,7 +21,9 @@ func checkConntrack(r *report) {
 
 func judgeConntrack(r *report, used, limit int) {
 	if percent := 100 * used / limit; percent >= nearlyFullPercent {
-		finding := r.warn("conntrack", persistSysctl("net.netfilter.nf_conntrack_max", strconv.Itoa(2*limit)),
+		// At boot the sysctls are set before the firewall loads the module, and this one does not exist without it.
+		const loadEarly = " && echo nf_conntrack >> /etc/modules-load.d/rhid.conf"
+		finding := r.warn("conntrack", persistSysctl("net.netfilter.nf_conntrack_max", strconv.Itoa(2*limit))+loadEarly,
 			"the conntrack table is %d %% full (%d of %d entries); when it is full, the host drops new connections", percent, used, limit)
 		if percent >= fullPercent {
 			finding.Cause = string(alarm.CauseConntrackFull)

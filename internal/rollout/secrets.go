@@ -208,17 +208,21 @@ func (r *Rollout) planReplacement(n *node, path string, plan *Plan) error {
 	case r.ReplaceSecrets == nil && !slices.ContainsFunc(r.nodes, hasIt) && !n.isCertificate(path):
 		return fmt.Errorf("%s differs from its %s; if yours is new, add --replace-secrets %s; if it is old, delete it", beside, path, n.Node)
 	case forRouters || beside != path: // a node's own certificates normally differ from the others'
-		plan.warnOfKeptFile(n.Node, path)
+		plan.warnOfKeptFile(n.Node, path, forRouters)
 	}
 	return nil
 }
 
 // warnOfKeptFile adds a node to the one warning about the nodes whose file differs from the operator's.
-func (p *Plan) warnOfKeptFile(node, path string) {
+func (p *Plan) warnOfKeptFile(node, path string, isForRouters bool) {
 	describe := func(nodes []string) string {
 		verb := "keep"
 		if len(nodes) == 1 {
 			verb = "keeps"
+		}
+		if isForRouters { // These nodes may be serving, and would lose their routes.
+			return fmt.Sprintf("%s %s a different %s; before you use --replace-secrets there, drain their site and update its routers",
+				shortList(nodes), verb, path)
 		}
 		return fmt.Sprintf("%s %s a different %s; --replace-secrets %s changes it", shortList(nodes), verb, path, strings.Join(nodes, ","))
 	}

@@ -48,12 +48,12 @@ func TestRouterSecretChangesOnASiteAtOnce(t *testing.T) {
 
 func TestNodesThatKeepASecretShareOneWarning(t *testing.T) {
 	var plan Plan
-	plan.warnOfKeptFile("b1", "/password")
-	plan.warnOfKeptFile("b1", "/token")
-	plan.warnOfKeptFile("b2", "/password")
+	plan.warnOfKeptFile("b1", "/password", true)
+	plan.warnOfKeptFile("b1", "/token", false)
+	plan.warnOfKeptFile("b2", "/password", true)
 	want := []string{
 		"b1 keeps a different /token; --replace-secrets b1 changes it",
-		"b1, b2 keep a different /password; --replace-secrets b1,b2 changes it",
+		"b1, b2 keep a different /password; before you use --replace-secrets there, drain their site and update its routers",
 	}
 	if diff := cmp.Diff(want, plan.Warnings); diff != "" {
 		t.Error(diff)

@@ -122,7 +122,7 @@ func (d *demo) build(ctx context.Context) error {
 	for _, p := range nodes() {
 		d.say("  %s in %-8s %s", p.name, p.site, p.addr)
 	}
-	d.say("Four services, each with its VIP and failover order:")
+	d.say("Four services, each with its VIP and takeover order:")
 	for _, b := range demoServices() {
 		d.say("  %-8s %-15s %s", b.name, b.vip, b.order)
 	}
