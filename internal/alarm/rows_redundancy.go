@@ -370,7 +370,7 @@ func redundancyRows() []Row {
 				Advice: "检查其防火墙、VIP 上的监听，以及路由器的端口和过滤；" +
 					"然后执行 `rhid failback SERVICE`。",
 			},
-			Links: []string{"getting-started/failures.md#a-black-hole"},
+			Links: []string{"reference/failure-cases.md#a-black-hole"},
 			Variants: []Variant{{
 				Cause: CauseHostFirewall, Grade: GradeProblem,
 				Command: "nft list ruleset # or iptables-save; on that node, admit the service's ports",
@@ -495,7 +495,7 @@ func redundancyRows() []Row {
 				Meaning: "另一站点的所有节点同时短暂失联，已达三次或以上。不超过一秒的中断不会引起切换。最后一次中断 30 秒后告警结束。",
 				Advice:  "请网络团队检查该线路及其两端的路由器。",
 			},
-			Links: []string{"getting-started/failures.md#the-line-between-the-sites-goes-silent"},
+			Links: []string{"reference/failure-cases.md#the-line-between-the-sites-goes-silent"},
 		},
 		{
 			Code: "node-dead", Severity: Warning, Scope: ClusterWide, Headline: Healthy, FromDrift: false,

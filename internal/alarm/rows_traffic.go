@@ -100,7 +100,7 @@ func trafficRows() []Row {
 				Advice: "告警给出了端口。检查其监听、主机防火墙和回程路由。若所有节点都已退位，rhid 可能让服务留在仍有部分客户端可用的节点上。" +
 					"修复后执行 `rhid failback`，重新尝试各节点。",
 			},
-			Links:    []string{"getting-started/failures.md#what-the-clients-decide"},
+			Links:    []string{"reference/failure-cases.md#what-the-clients-decide"},
 			Variants: append(failingClientVariants(), flappingVariant(), partialLossVariant(), lossyLinkVariant(), conntrackFullVariant()),
 		},
 		{

@@ -204,6 +204,29 @@ func validateCommand(t *testing.T, words []string, whole bool) error {
 	return cmd.ValidateArgs(cmd.Flags().Args())
 }
 
+// validateInlineCommand checks a command within a sentence. It may be only a name with some flags, but one that has an argument must
+// have the right number of them.
+func validateInlineCommand(t *testing.T, words []string) error {
+	t.Helper()
+	if err := validateCommand(t, slices.Clone(words), false); err != nil {
+		return err
+	}
+	cmd, rest, err := newRootCmd(testBuild).Find(words)
+	isSynopsis := strings.ContainsAny(strings.Join(words, " "), "|…") || err != nil || cmd.ParseFlags(rest) != nil
+	if isSynopsis || cmd.Flags().NArg() == 0 || !cmd.Runnable() {
+		return nil
+	}
+	return cmd.ValidateArgs(cmd.Flags().Args())
+}
+
+func TestInlineCommandWithASurplusArgumentIsRefused(t *testing.T) {
+	for line, isValid := range map[string]bool{"switch": true, "switch SERVICE --to NODE": true, "switch SERVICE NODE": false} {
+		if err := validateInlineCommand(t, strings.Fields(line)); (err == nil) != isValid {
+			t.Errorf("rhid %s: %v", line, err)
+		}
+	}
+}
+
 // validateTemplate checks a webhook's message template.
 func validateTemplate(text string) error {
 	hook := config.Webhook{Template: "/template"}
@@ -266,7 +289,7 @@ func TestManualExamplesAreValid(t *testing.T) {
 			}
 		}
 		for _, m := range inline.FindAllStringSubmatch(string(text), -1) {
-			if err := validateCommand(t, strings.Fields(m[1]), false); err != nil {
+			if err := validateInlineCommand(t, strings.Fields(m[1])); err != nil {
 				t.Errorf("%s: %s: %v", filepath.Base(page), m[0], err)
 			}
 		}

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-const failuresPage = "../../../docs/getting-started/failures.md"
+const failuresPage = "../../../docs/reference/failure-cases.md"
 
 // A lasting outage is an exception to the availability guarantee, so the manual must tell the operator about it.
 func TestManualNamesEveryLastingOutage(t *testing.T) {
