@@ -189,6 +189,26 @@ func TestRestartsStallsAndRuleChangesLoseNothing(t *testing.T) {
 	}
 }
 
+func TestDeviceOfAnEarlierReleaseIsAdopted(t *testing.T) {
+	t.Parallel()
+	n := newNetwork(t, underlay4)
+	n.shell("a", fmt.Sprintf("ip link add %s address %s type vxlan id %d dstport %d local %s nolearning udpcsum", // with Linux's source ports
+		Device, macOf("a"), DefaultVNI, DefaultPort, n.desired.Peers[0].Address))
+	index := func() string { return n.shell("a", "ip -oneline link show "+Device+" | cut -d: -f1") }
+	before := index()
+	conns := n.startForwarding().connect(2)
+	n.route("b")
+	n.keepBusy(conns, func() { n.waitForCount("a", 2) })
+	if after := index(); after != before {
+		t.Errorf("the device %s was replaced by %s, which interrupts its connections", before, after)
+	}
+}
+
+func macOf(host string) net.HardwareAddr {
+	mac := tunnelMAC(host)
+	return mac[:]
+}
+
 func TestDamageIsRepairedAndCleanupRemovesEverything(t *testing.T) {
 	t.Parallel()
 	n := newNetwork(t, underlay4)

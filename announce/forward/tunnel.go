@@ -61,8 +61,8 @@ func ensureDevice(options Options, overlay, underlay vrf.Device) (netlink.Link, 
 		}
 		sameTunnel := existing.VxlanId == wanted.VxlanId && existing.Port == wanted.Port && existing.SrcAddr.Equal(wanted.SrcAddr)
 		sameVRFs := existing.MasterIndex == overlay.Index && existing.VtepDevIndex == lower
-		samePorts := existing.PortLow == wanted.PortLow && existing.PortHigh == wanted.PortHigh
-		if sameTunnel && samePorts && sameVRFs && bytes.Equal(existing.HardwareAddr, mac[:]) {
+		// Other source ports are no reason to replace the device. That can take a second, and the peers would then reset its connections.
+		if sameTunnel && sameVRFs && bytes.Equal(existing.HardwareAddr, mac[:]) {
 			return link, configureDevice(link)
 		}
 		if err := netlink.LinkDel(link); err != nil {
