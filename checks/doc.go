@@ -13,6 +13,9 @@
 // so the checks of a host stay spread over the interval. Missed slots are skipped. While the state is
 // unknown, or recent results contradict it, fast_interval replaces interval.
 //
+// The checks of one HAProxy are an exception to both. They have the same phase, and those that start together
+// share one reading. If it fails or takes half of their timeout, each of them sends its own request.
+//
 // A state changes only after Rise or Fall consecutive results. Each change is an Event, and a slow reader
 // still gets the latest one (Runner.Events). A new check is Unknown until its first change. A reload never
 // changes a state by itself, even if the check's settings changed.

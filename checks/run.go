@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"rhid/checks/internal/tick"
 	"rhid/internal/sys/async"
 	"rhid/internal/sys/beat"
 )
@@ -83,10 +84,12 @@ func (r *Runner) pass(ctx context.Context) (wake time.Time, from *entry, event *
 // handleDueChecks handles every check that is due. It scans them all, so the plan needs no sorting.
 func (r *Runner) handleDueChecks(ctx context.Context, now time.Time) {
 	r.wakeAt = beat.Phase(r.opts.Phase).Next(now, heartbeat)
+	var together tick.Tick
+	defer together.Close()
 	for i := range r.plan {
 		s := &r.plan[i]
 		if !s.at.IsZero() && !s.at.After(now) {
-			r.handleCheck(ctx, s.entry, now)
+			r.handleCheck(ctx, s.entry, &together, now)
 			s.at = s.entry.wake()
 		}
 		r.wakeAt = sooner(r.wakeAt, s.at)
@@ -103,7 +106,7 @@ func (r *Runner) delivered(e *entry, event *Event) {
 }
 
 // handleCheck times out an overdue probe, or starts the next one.
-func (r *Runner) handleCheck(ctx context.Context, e *entry, now time.Time) {
+func (r *Runner) handleCheck(ctx context.Context, e *entry, together *tick.Tick, now time.Time) {
 	if e.spec.Passive {
 		e.judge.age(now)
 		r.report(e, now)
@@ -124,15 +127,18 @@ func (r *Runner) handleCheck(ctx context.Context, e *entry, now time.Time) {
 		res.Start = now
 		r.record(e, res)
 	case inFlight == nil:
-		r.launch(ctx, e, now)
+		r.launch(ctx, e, together, now)
 	}
 	e.next = e.slot(now)
 	e.postponed = false
 }
 
-func (r *Runner) launch(ctx context.Context, e *entry, now time.Time) {
+func (r *Runner) launch(ctx context.Context, e *entry, together *tick.Tick, now time.Time) {
 	timeout := e.spec.Timing.Timeout
 	p := e.spec.Prober
+	if source := sharedSourceOf(p); source != "" {
+		ctx = together.Join(ctx, source)
+	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	inFlight := &run{entry: e, start: now, giveUp: now.Add(timeout + grace(timeout)), cancel: cancel}
 	e.run = inFlight

@@ -228,7 +228,12 @@ func (r *Runner) begin(e *entry, now time.Time) {
 	// Align with origin, so that checks added at different times also share wake-ups.
 	interval := e.spec.Timing.Interval
 	grain := grainFor(interval, len(r.entries))
-	e.phase = slotAfter(now, r.origin, grain).Add(offset(e.spec.ID, interval).Truncate(grain))
+	if source := sharedSourceOf(e.spec.Prober); source != "" {
+		// The checks of one source have the same phase, so that one reading serves them all.
+		e.phase = r.origin.Add(offset(string(source), interval).Truncate(heartbeat))
+	} else {
+		e.phase = slotAfter(now, r.origin, grain).Add(offset(e.spec.ID, interval).Truncate(grain))
+	}
 	e.next = e.slot(now)
 }
 

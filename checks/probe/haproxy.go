@@ -11,9 +11,9 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
 	"rhid/checks"
+	"rhid/checks/internal/tick"
 )
 
 // haproxySeparators would end a name in a command to the runtime socket.
@@ -72,12 +72,12 @@ func (a *haproxyAccess) Local() bool { return a.Socket != "" }
 
 type haproxyReader struct {
 	*haproxyAccess
-	http *httpProbe // for the statistics page
+	http   *httpProbe // for the statistics page
+	source tick.Source
 
 	frontend              string // read along with the backend; empty for none
 	frontendRequired      bool
-	backendID, frontendID string    // HAProxy's numeric IDs, set if the name would select another section
-	lastRead              time.Time // initially the reader's creation time
+	backendID, frontendID string // HAProxy's numeric IDs, set if the name would select another section
 
 	worker haproxyWorker // the sender of the last answer at the socket
 }
@@ -92,7 +92,10 @@ func (a *haproxyAccess) reader(t checks.Target) (*haproxyReader, error) {
 		o.Headers = map[string]string{"Authorization": "Basic " + base64.StdEncoding.EncodeToString([]byte(a.User+":"+password))}
 	}
 	page, err := o.probeOf(t, "http", &clientTLS{})
-	return &haproxyReader{haproxyAccess: a, http: page, lastRead: time.Now()}, err
+	if err != nil {
+		return nil, err
+	}
+	return &haproxyReader{haproxyAccess: a, http: page, source: haproxySourceOf(a.Socket, page)}, nil
 }
 
 // read returns the backend and the row to evaluate: the backend's own, or the configured server's.
@@ -124,7 +127,6 @@ func (r *haproxyReader) readBackend(ctx context.Context) (b *haproxyBackend, f *
 			b, f = r.readPage(ctx)
 		}
 	}
-	r.lastRead = time.Now()
 	if f == nil && b.frontend.belowBackend && !r.frontendRequired {
 		// Over the socket, the name does not find a frontend that is declared below its backend. Ignore the
 		// frontend here too, so that the socket, the page and the shared reading give the same result.
@@ -159,17 +161,26 @@ type haproxyRateOptions struct {
 // Prober returns a prober that reports the counters' increase since the previous probe.
 func (o *haproxyRateOptions) Prober(t checks.Target) (checks.Prober, error) {
 	r, err := o.reader(t)
-	var last *haproxyRow
-	return checks.ProbeFunc(func(ctx context.Context) checks.Result {
-		_, row, f := r.read(ctx)
-		if f != nil {
-			return f.Result("")
-		}
-		before := last
-		last = row
-		if before == nil || row.counters.before(before.counters) {
-			return checks.Counted(checks.Counts{Detail: "the first reading of HAProxy's counters"})
-		}
-		return checks.Counted(row.since(before))
-	}), err
+	if err != nil {
+		return nil, err
+	}
+	return &haproxyRateProbe{haproxyReader: r}, nil
+}
+
+type haproxyRateProbe struct {
+	*haproxyReader
+	last *haproxyRow // nil before the first reading
+}
+
+func (p *haproxyRateProbe) Probe(ctx context.Context) checks.Result {
+	_, row, f := p.read(ctx)
+	if f != nil {
+		return f.Result("")
+	}
+	before := p.last
+	p.last = row
+	if before == nil || row.counters.before(before.counters) {
+		return checks.Counted(checks.Counts{Detail: "the first reading of HAProxy's counters"})
+	}
+	return checks.Counted(row.since(before))
 }

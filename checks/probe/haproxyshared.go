@@ -7,42 +7,30 @@ import (
 	"io"
 	"maps"
 	"net/http"
-	"slices"
 	"sync"
 	"time"
+
+	"rhid/checks/internal/tick"
 )
 
-// A request for one backend costs HAProxy about five times that backend's part of the
-// full statistics. So when most backends are checked often, their checks share one reading.
+// This file reads a HAProxy once for all its checks. The scheduler starts their probes together, and the first of them
+// asks for the full statistics. See package tick.
+
 const (
-	haproxyShareRate    = 80               // probes a second from which readings are shared
-	haproxyShareBackoff = 10 * time.Second // after a failed reading
-	haproxySourceIdle   = time.Minute      // until an unused source is forgotten
+	// haproxyRequestCost is what a request for one backend costs HAProxy, as a multiple of that backend's part of the full statistics.
+	haproxyRequestCost = 5
+	// haproxyShareBackoff is how long the checks send their own requests after a shared reading has failed.
+	haproxyShareBackoff = 10 * time.Second
+	// haproxySourceIdle is the time until an unused source is forgotten.
+	haproxySourceIdle = 10 * time.Minute
 )
 
-// A shared reading is used for haproxyRestFactor times as long as it took to fetch, within these bounds, so that a
-// slow HAProxy is read less often. The upper bound is below the default check interval.
-const (
-	haproxyRestFactor     = 30
-	haproxyMinSnapshotAge = 500 * time.Millisecond
-	haproxyMaxSnapshotAge = 950 * time.Millisecond
-)
-
-// haproxySnapshot is the full statistics of one moment. It is never changed.
-type haproxySnapshot struct {
-	at      time.Time // when it was requested
-	expires time.Time
-	header  []byte
-	lines   map[string][]byte // by proxy name
-	worker  haproxyWorker
-}
-
-// haproxySource is what the checks of one socket or page have in common.
+// haproxySource is what the checks of one socket or page remember together.
 type haproxySource struct {
-	windowStart        time.Time
-	probes, lastProbes int // in this window of a second, and in the one before
-	nextFetch          time.Time
-	snapshot           haproxySnapshot
+	usedAt time.Time
+
+	proxies   int       // in the last shared reading
+	shareFrom time.Time // the end of the backoff
 
 	process        haproxyProcess
 	processAskedAt time.Time
@@ -56,52 +44,126 @@ type haproxyCache struct {
 //nolint:gochecknoglobals // the probers of different checks have no common owner.
 var sharedHAProxyStats = haproxyCache{sources: map[string]*haproxySource{}}
 
-// snapshot returns recent statistics that are newer than after, if sharing is worthwhile.
-// No caller waits for another's fetch. fetch returns nil when it fails.
-func (c *haproxyCache) snapshot(key string, after time.Time, fetch func() ([]byte, haproxyWorker)) (haproxySnapshot, bool) {
-	now := time.Now()
-	c.mu.Lock()
-	source := c.countProbe(key, now)
-	snapshot := source.snapshot
-	busy := max(source.probes, source.lastProbes) >= max(haproxyShareRate, len(snapshot.lines)/2)
-	due := busy && !now.Before(source.nextFetch)
-	if due {
-		source.nextFetch = now.Add(haproxyShareBackoff)
-	}
-	c.mu.Unlock()
-	if due {
-		if stats, worker := fetch(); stats != nil {
-			snapshot = newHAProxySnapshot(stats, now)
-			snapshot.worker = worker
-			snapshot.expires = now.Add(min(max(haproxyRestFactor*time.Since(now), haproxyMinSnapshotAge), haproxyMaxSnapshotAge))
-			c.mu.Lock()
-			source.snapshot = snapshot
-			source.nextFetch = snapshot.expires
-			c.mu.Unlock()
-		}
-	}
-	return snapshot, snapshot.at.After(after) && now.Before(snapshot.expires)
-}
-
 func (c *haproxyCache) source(key string, now time.Time) *haproxySource {
 	source := c.sources[key]
 	if source == nil {
-		maps.DeleteFunc(c.sources, func(_ string, s *haproxySource) bool { return now.Sub(s.windowStart) > haproxySourceIdle })
-		source = &haproxySource{windowStart: now}
+		maps.DeleteFunc(c.sources, func(_ string, s *haproxySource) bool { return now.Sub(s.usedAt) > haproxySourceIdle })
+		source = &haproxySource{}
 		c.sources[key] = source
 	}
+	source.usedAt = now
 	return source
 }
 
-func (c *haproxyCache) countProbe(key string, now time.Time) *haproxySource {
-	source := c.source(key, now)
-	if now.Sub(source.windowStart) >= time.Second {
-		source.windowStart = now
-		source.lastProbes = source.probes
-		source.probes = 0
+// haproxyFullReading is the full statistics of one moment. It is never changed.
+type haproxyFullReading struct {
+	stats  haproxyStats
+	worker haproxyWorker
+}
+
+// readIfCheaper calls fetch if the full statistics cost less than a request from each of the probes, and else returns nil.
+// fetch returns nil when it fails.
+func (c *haproxyCache) readIfCheaper(key tick.Source, probes int, fetch func() *haproxyFullReading) *haproxyFullReading {
+	now := time.Now()
+	c.mu.Lock()
+	source := c.source(string(key), now)
+	isCheaper := probes > 1 && probes*haproxyRequestCost >= source.proxies
+	backsOff := now.Before(source.shareFrom)
+	c.mu.Unlock()
+	if !isCheaper || backsOff {
+		return nil
 	}
-	source.probes++
-	return source
+	reading := fetch()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if reading == nil {
+		source.shareFrom = now.Add(haproxyShareBackoff)
+	} else {
+		source.proxies = len(reading.stats)
+	}
+	return reading
+}
+
+// haproxySourceOf identifies a socket, or else a page. The timeout is part of it, because a probe waits for another's reading.
+func haproxySourceOf(socket string, page *httpProbe) tick.Source {
+	if socket != "" {
+		return tick.Source(fmt.Sprintln(socket, page.Limit))
+	}
+	connection := fmt.Sprintln(page.Addr, page.Source, page.Device, page.Mark, page.ProxyProtocol)
+	return tick.Source(fmt.Sprintln(page.req.URL, page.req.Header, connection, page.Limit))
+}
+
+// SharedSource implements tick.Reader.
+func (r *haproxyReader) SharedSource() tick.Source { return r.source }
+
+// readShared returns the backend from the shared reading. It returns nil if the check must send its own request,
+// which then also yields the message for any failure.
+func (r *haproxyReader) readShared(ctx context.Context) *haproxyBackend {
+	reading := tick.Share(ctx, func(probes int) *haproxyFullReading {
+		return sharedHAProxyStats.readIfCheaper(r.source, probes, func() *haproxyFullReading { return r.fetchAll(ctx) })
+	})
+	if reading == nil {
+		return nil
+	}
+	b := reading.stats.backendWithFrontend(r.Backend, r.frontend)
+	if !b.exists() || r.lacksFrontend(b) {
+		return nil
+	}
+	r.worker = reading.worker
+	return b
+}
+
+// fetchAll reads the full statistics, or returns nil. It uses at most half of the probe's timeout, which leaves
+// time for the check's own request.
+func (r *haproxyReader) fetchAll(ctx context.Context) *haproxyFullReading {
+	ctx, cancel := context.WithTimeout(ctx, r.http.Limit/2)
+	defer cancel()
+	if r.Socket != "" {
+		s := r.askSocket(ctx, "show stat")
+		defer s.close()
+		return r.parseAll(s, s.in)
+	}
+	s := r.http.connect(ctx, "tcp")
+	defer s.close()
+	resp := r.http.ask(s, r.http.req)
+	if s.failed != nil || resp.StatusCode != http.StatusOK {
+		return nil
+	}
+	return r.parseAll(s, resp.Body)
+}
+
+func (r *haproxyReader) parseAll(s *session, in io.Reader) *haproxyFullReading {
+	if s.failed != nil {
+		return nil
+	}
+	s.bounded.byteLimit = haproxyStatsLimit + answerLimit
+	answer := &lastByteReader{in: in}
+	stats, err := readHAProxyProxies(answer, func(string) bool { return true })
+	if err != nil || answer.last != '\n' { // In a line that breaks off, the status would seem to be missing.
+		return nil
+	}
+	return &haproxyFullReading{stats: stats, worker: r.worker}
+}
+
+// lastByteReader remembers the last byte that it has read.
+type lastByteReader struct {
+	in   io.Reader
+	last byte
+}
+
+func (r *lastByteReader) Read(b []byte) (int, error) {
+	n, err := r.in.Read(b)
+	if n > 0 {
+		r.last = b[n-1]
+	}
+	return n, err
+}
+
+// haproxySnapshot is the text of the full statistics at one moment.
+type haproxySnapshot struct {
+	at     time.Time
+	header []byte
+	lines  map[string][]byte // by proxy name
 }
 
 func newHAProxySnapshot(stats []byte, at time.Time) haproxySnapshot {
@@ -116,55 +178,6 @@ func newHAProxySnapshot(stats []byte, at time.Time) haproxySnapshot {
 		}
 	}
 	return snapshot
-}
-
-// readShared returns the backend from the shared reading. It returns nil if the check must send its own request,
-// which then also yields the message for any failure. A check never sees a reading twice, or a reading that is
-// older than its last.
-func (r *haproxyReader) readShared(ctx context.Context) *haproxyBackend {
-	snapshot, ok := sharedHAProxyStats.snapshot(r.sourceKey(), r.lastRead, func() ([]byte, haproxyWorker) {
-		stats := r.fetchAll(ctx)
-		return stats, r.worker
-	})
-	if !ok {
-		return nil
-	}
-	stats := slices.Concat(snapshot.header, snapshot.lines[r.Backend])
-	if r.frontend != r.Backend {
-		stats = append(stats, snapshot.lines[r.frontend]...)
-	}
-	b, err := readHAProxyStats(bytes.NewReader(stats), r.Backend, r.frontend)
-	if err != nil || !b.exists() || r.lacksFrontend(b) {
-		return nil
-	}
-	r.worker = snapshot.worker
-	return b
-}
-
-func (r *haproxyReader) sourceKey() string {
-	if r.Socket != "" {
-		return r.Socket
-	}
-	return fmt.Sprint(r.http.req.URL, r.http.req.Header, r.http.Addr, r.http.Source, r.http.Device, r.http.Mark, r.http.ProxyProtocol)
-}
-
-// fetchAll reads the full statistics, or returns nil. It uses at most half of the probe's timeout, which leaves
-// time for the check's own request.
-func (r *haproxyReader) fetchAll(ctx context.Context) []byte {
-	ctx, cancel := context.WithTimeout(ctx, r.http.Limit/2)
-	defer cancel()
-	if r.Socket != "" {
-		s := r.askSocket(ctx, "show stat")
-		defer s.close()
-		return readAllStats(s, s.in)
-	}
-	s := r.http.connect(ctx, "tcp")
-	defer s.close()
-	resp := r.http.ask(s, r.http.req)
-	if s.failed != nil || resp.StatusCode != http.StatusOK {
-		return nil
-	}
-	return readAllStats(s, resp.Body)
 }
 
 func readAllStats(s *session, in io.Reader) []byte {

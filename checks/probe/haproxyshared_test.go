@@ -1,74 +1,150 @@
 package probe
 
 import (
+	"bufio"
+	"context"
 	"fmt"
+	"io"
+	"net"
+	"path/filepath"
+	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"rhid/checks"
+	"rhid/checks/internal/tick"
 )
 
-func TestHAProxySharedReadings(t *testing.T) {
-	large := []byte(haproxyHead)
-	for i := range 1000 {
-		large = fmt.Appendf(large, "app%d,BACKEND,UP\n", i)
-	}
+func TestHAProxyIsReadInFullIfCheaper(t *testing.T) {
 	for _, tt := range []struct {
 		name            string
-		checks, rate    int
-		stats           []byte
-		fetches, shared int // in the third second
+		probes, proxies int
+		fails           bool
+		want            int // full readings in 20 s, at four ticks a second
 	}{
-		{"few checks", 20, 20, []byte(haproxyText), 0, 0},
-		{"many checks", 200, 200, []byte(haproxyText), 2, 200},
-		{"fast checks see each reading once", 10, 200, []byte(haproxyText), 2, 20},
-		{"most backends have no check", 200, 200, large, 0, 0},
-		{"the reading fails", 200, 200, nil, 0, 0},
+		{name: "one check", probes: 1, proxies: 1, want: 0},
+		{name: "a check for each backend", probes: 4, proxies: 4, want: 80},
+		{name: "a check for every fifth backend", probes: 4, proxies: 20, want: 80},
+		{name: "most backends have no check", probes: 4, proxies: 1000, want: 1},
+		{name: "the reading fails", probes: 4, fails: true, want: 2},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			cache := haproxyCache{sources: map[string]*haproxySource{}}
-			lastRead := make([]time.Time, tt.checks)
-			var fetches, shared int
-			for range 3 {
-				fetches = 0
-				shared = 0
-				for i := range tt.rate {
-					if _, ok := cache.snapshot("socket", lastRead[i%tt.checks], func() ([]byte, haproxyWorker) {
-						fetches++
-						return tt.stats, haproxyWorker{}
-					}); ok {
-						shared++
-					}
-					lastRead[i%tt.checks] = time.Now()
-					<-time.After(time.Second / time.Duration(tt.rate))
-				}
+			reading := &haproxyFullReading{stats: haproxyStats{}}
+			for i := range tt.proxies {
+				reading.stats[fmt.Sprint("app", i)] = &haproxyProxy{}
 			}
-			if fetches != tt.fetches || shared != tt.shared {
-				t.Errorf("%s: %d fetches served %d probes, want %d and %d", tt.name, fetches, shared, tt.fetches, tt.shared)
+			if tt.fails {
+				reading = nil
+			}
+			cache := haproxyCache{sources: map[string]*haproxySource{}}
+			got := 0
+			for range 80 {
+				cache.readIfCheaper("socket", tt.probes, func() *haproxyFullReading {
+					got++
+					return reading
+				})
+				<-time.After(checks.ConfirmedInterval)
+			}
+			if got != tt.want {
+				t.Errorf("%s: %d full readings, want %d", tt.name, got, tt.want)
 			}
 		})
 	}
 }
 
-func TestSlowHAProxyIsReadLessOften(t *testing.T) {
-	for _, tt := range []struct{ reading, lifetime time.Duration }{
-		{time.Millisecond, 500 * time.Millisecond},
-		{25 * time.Millisecond, 750 * time.Millisecond},
-		{200 * time.Millisecond, 950 * time.Millisecond},
-	} {
-		synctest.Test(t, func(t *testing.T) {
-			cache := haproxyCache{sources: map[string]*haproxySource{}}
-			var fetchedAt []time.Time
-			for len(fetchedAt) < 2 {
-				cache.snapshot("socket", time.Time{}, func() ([]byte, haproxyWorker) {
-					fetchedAt = append(fetchedAt, time.Now())
-					<-time.After(tt.reading)
-					return []byte(haproxyText), haproxyWorker{}
-				})
-				<-time.After(time.Millisecond)
+// serveHAProxySocket answers "show stat" with full, and any other command with haproxyText. It reports the commands.
+func serveHAProxySocket(t *testing.T, full string) (socket string, commands chan string) {
+	t.Helper()
+	socket = filepath.Join(t.TempDir(), "s")
+	listener, err := net.Listen("unix", socket)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { listener.Close() })
+	commands = make(chan string, 100)
+	go func() {
+		for conn, err := listener.Accept(); err == nil; conn, err = listener.Accept() {
+			command, _ := bufio.NewReader(conn).ReadString('\n')
+			commands <- strings.TrimSpace(command)
+			answer := haproxyText
+			if command == "show stat\n" {
+				answer = full
 			}
-			if got := fetchedAt[1].Sub(fetchedAt[0]); got != tt.lifetime {
-				t.Errorf("a reading that takes %v is repeated after %v, want %v", tt.reading, got, tt.lifetime)
+			_, _ = io.WriteString(conn, answer)
+			conn.Close()
+		}
+	}()
+	return socket, commands
+}
+
+// probeTogether probes each backend in one tick, and returns whether it is up.
+func probeTogether(t *testing.T, socket string, backends ...string) []bool {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	var together tick.Tick
+	var probes sync.WaitGroup
+	areUp := make([]bool, len(backends))
+	for i, backend := range backends {
+		options := haproxyOptions{haproxyAccess: haproxyAccess{Socket: socket, Backend: backend}, WatchServers: true, WatchExit: true}
+		p, err := options.newProbe(checks.Target{Limit: time.Minute})
+		if err != nil {
+			t.Fatal(err)
+		}
+		joined := together.Join(ctx, p.SharedSource())
+		probes.Go(func() {
+			res := p.Probe(joined)
+			areUp[i] = res.OK
+			if res.PID == 0 {
+				t.Errorf("%s: the result names no process to watch: %+v", backend, res)
 			}
 		})
+	}
+	together.Close()
+	probes.Wait()
+	return areUp
+}
+
+func TestHAProxyChecksShareOneReading(t *testing.T) {
+	const full, app, sql = "show stat", "show stat app -1 -1", "show stat sql -1 -1"
+	upTo := func(text string) string {
+		before, _, _ := strings.Cut(haproxyText, text)
+		return before
+	}
+	for name, tt := range map[string]struct {
+		answer string
+		want   map[string]int // requests
+	}{
+		"a whole answer":       {haproxyText, map[string]int{full: 1}},
+		"a backend is missing": {upTo("sql,d"), map[string]int{full: 1, sql: 1}},
+		"a line breaks off":    {upTo("UP,2,1,50"), map[string]int{full: 1, app: 2, sql: 1}},
+		"no answer":            {"", map[string]int{full: 1, app: 2, sql: 1}},
+	} {
+		socket, commands := serveHAProxySocket(t, tt.answer)
+		if diff := cmp.Diff([]bool{true, false, true}, probeTogether(t, socket, "app", "sql", "app")); diff != "" {
+			t.Errorf("%s: the backends that are up (-want +got):\n%s", name, diff)
+		}
+		got := map[string]int{}
+		for len(commands) > 0 {
+			got[<-commands]++
+		}
+		if diff := cmp.Diff(tt.want, got); diff != "" {
+			t.Errorf("%s: the requests (-want +got):\n%s", name, diff)
+		}
+	}
+}
+
+func TestHAProxyCheckLeavesTheSharedReadingUnchanged(t *testing.T) {
+	stats, err := readHAProxyProxies(strings.NewReader(haproxyText), func(string) bool { return true })
+	if err != nil {
+		t.Fatal(err)
+	}
+	stats.backendWithFrontend("app", "app").assumeDown(func(*haproxyRow) bool { return true })
+	if b := stats.backendWithFrontend("app", "app"); !b.sum.up() || !b.servers[0].up() {
+		t.Errorf("another check finds %+v", b)
 	}
 }

@@ -109,9 +109,54 @@ func (f *haproxyFrontend) full() bool { return f.hasMaxconn && f.sessions >= f.m
 // refused.
 func (f *haproxyFrontend) closed() bool { return f.status == "PAUSED" || f.status == "STOP" }
 
-// readHAProxyStats reads HAProxy's statistics in CSV and returns one backend and one frontend. It finds
-// columns by name, because their order is not guaranteed.
+// haproxyStats has the proxies of one answer of HAProxy, by name.
+type haproxyStats map[string]*haproxyProxy
+
+// haproxyProxy is the backend and the frontend that have one name. Either may be missing.
+type haproxyProxy struct {
+	backend  haproxyBackend
+	frontend haproxyFrontend
+
+	// These are the positions of their totals in the answer. A frontend that a second command has asked for has none.
+	backendRow, frontendRow int
+}
+
+// backendWithFrontend returns a copy of a backend, to which it adds a frontend.
+func (s haproxyStats) backendWithFrontend(backend, frontend string) *haproxyBackend {
+	var b haproxyBackend
+	backendRow := 0
+	if proxy := s[backend]; proxy != nil {
+		b = proxy.backend
+		b.servers = slices.Clone(b.servers)
+		backendRow = proxy.backendRow
+	}
+	if proxy := s[frontend]; proxy != nil {
+		b.frontend = proxy.frontend
+		b.frontend.belowBackend = b.exists() && proxy.frontendRow > backendRow
+	}
+	if b.sum.http {
+		// Count the 5xx responses that HAProxy generated itself as failures. econ and eresp count some
+		// failures twice and miss others.
+		b.sum.counters.failed = b.sum.counters.status5xx
+		for i := range b.servers {
+			b.sum.counters.failed = subtractOrZero(b.sum.counters.failed, b.servers[i].counters.status5xx)
+		}
+	}
+	return &b
+}
+
+// readHAProxyStats reads HAProxy's statistics in CSV and returns one backend and one frontend.
 func readHAProxyStats(in io.Reader, backend, frontend string) (*haproxyBackend, error) {
+	stats, err := readHAProxyProxies(in, func(name string) bool { return name == backend || name == frontend })
+	if err != nil {
+		return nil, err
+	}
+	return stats.backendWithFrontend(backend, frontend), nil
+}
+
+// readHAProxyProxies reads HAProxy's statistics in CSV and returns the wanted proxies. It finds
+// columns by name, because their order is not guaranteed.
+func readHAProxyProxies(in io.Reader, isWanted func(name string) bool) (haproxyStats, error) {
 	r := csv.NewReader(&columnLimiter{in: io.LimitReader(in, haproxyStatsLimit)})
 	r.ReuseRecord = true
 	r.FieldsPerRecord = -1
@@ -122,7 +167,7 @@ func readHAProxyStats(in io.Reader, backend, frontend string) (*haproxyBackend, 
 	case err != nil:
 		return nil, fmt.Errorf("not the statistics of HAProxy: %w", err)
 	case head[0] == "No such proxy.":
-		return &haproxyBackend{}, nil
+		return haproxyStats{}, nil
 	case head[0] != "# pxname":
 		return nil, fmt.Errorf("not the statistics of HAProxy: %s", checks.OneLine([]byte(strings.Join(head, ",")), checks.QuoteLimit))
 	}
@@ -132,53 +177,62 @@ func readHAProxyStats(in io.Reader, backend, frontend string) (*haproxyBackend, 
 			return nil, fmt.Errorf("the statistics of HAProxy lack the column %s", need)
 		}
 	}
-	return readHAProxyRows(r, columns, backend, frontend)
+	return readHAProxyRows(r, columns, isWanted)
 }
 
-func readHAProxyRows(r *csv.Reader, columns []string, backend, frontend string) (*haproxyBackend, error) {
-	b := &haproxyBackend{}
+func readHAProxyRows(r *csv.Reader, columns []string, isWanted func(name string) bool) (haproxyStats, error) {
+	stats := haproxyStats{}
 	secondReply := false // the reply to the separate command for the frontend
-	for {
+	for position := 1; ; position++ {
 		rec, err := r.Read()
 		if errors.Is(err, io.EOF) {
-			break
+			return stats, nil
 		}
 		if err != nil {
 			return nil, fmt.Errorf("reading the statistics of HAProxy: %w", err)
 		}
-		secondReply = secondReply || rec[0] == "# pxname"
-		if rec[0] == frontend && haproxyColumn(rec, columns, "svname") == "FRONTEND" {
-			b.frontend = newHAProxyFrontend(rec, columns)
-			b.frontend.belowBackend = b.exists() && !secondReply
-		}
-		isListener := haproxyColumn(rec, columns, "type") == "3"
-		if isListener && rec[0] == frontend {
-			b.frontend.addListener(haproxyColumn(rec, columns, "svname"), haproxyColumn(rec, columns, "status"))
-		}
-		if isListener || rec[0] != backend {
+		name := rec[0]
+		secondReply = secondReply || name == "# pxname"
+		if !isWanted(name) {
 			continue
 		}
-		row, err := newHAProxyRow(rec, columns)
-		switch {
-		case err != nil:
+		proxy := stats[name]
+		if proxy == nil {
+			proxy = &haproxyProxy{}
+			stats[name] = proxy
+		}
+		if err := proxy.addRow(rec, columns, position); err != nil {
 			return nil, err
-		case row.name == "FRONTEND":
-		case row.name == "BACKEND":
-			b.sum = row
-			b.id = haproxyID(rec, columns)
-		case len(b.servers) < haproxyServersLimit:
-			b.servers = append(b.servers, row)
+		}
+		if secondReply {
+			proxy.frontendRow = 0
 		}
 	}
-	if b.sum.http {
-		// Count the 5xx responses that HAProxy generated itself as failures. econ and eresp count some
-		// failures twice and miss others.
-		b.sum.counters.failed = b.sum.counters.status5xx
-		for i := range b.servers {
-			b.sum.counters.failed = subtractOrZero(b.sum.counters.failed, b.servers[i].counters.status5xx)
-		}
+}
+
+func (p *haproxyProxy) addRow(rec, columns []string, position int) error {
+	name := haproxyColumn(rec, columns, "svname")
+	switch isListener := haproxyColumn(rec, columns, "type") == "3"; {
+	case isListener:
+		p.frontend.addListener(name, haproxyColumn(rec, columns, "status"))
+		return nil
+	case name == "FRONTEND":
+		p.frontend = newHAProxyFrontend(rec, columns)
+		p.frontendRow = position
+		return nil
 	}
-	return b, nil
+	row, err := newHAProxyRow(rec, columns)
+	switch {
+	case err != nil:
+		return err
+	case name == "BACKEND":
+		p.backend.sum = row
+		p.backend.id = haproxyID(rec, columns)
+		p.backendRow = position
+	case len(p.backend.servers) < haproxyServersLimit:
+		p.backend.servers = append(p.backend.servers, row)
+	}
+	return nil
 }
 
 func haproxyColumn(rec []string, columns []string, name string) string {
