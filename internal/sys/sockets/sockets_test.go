@@ -54,6 +54,35 @@ func TestSearchTCPSelectsAPortAndStops(t *testing.T) {
 	}
 }
 
+func TestSearchTCPFindsBothFamilies(t *testing.T) {
+	listener, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv6loopback})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer listener.Close()
+	ipv4Listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer ipv4Listener.Close()
+	for _, server := range []net.Addr{listener.Addr(), ipv4Listener.Addr()} {
+		conn, err := net.Dial("tcp", server.String())
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { conn.Close() })
+		client := netip.MustParseAddrPort(conn.LocalAddr().String())
+		found := false
+		err = SearchTCP(Established, client.Port(), func(s Socket) bool {
+			found = found || (s.Local == client && s.Remote.String() == server.String())
+			return true
+		})
+		if err != nil || !found {
+			t.Errorf("found the connection to %s: %v; error %v", server, found, err)
+		}
+	}
+}
+
 func FuzzParse(f *testing.F) {
 	f.Add(make([]byte, messageSize))
 	f.Add(bytes.Repeat([]byte{2, 1, 3}, messageSize/3))
