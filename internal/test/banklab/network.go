@@ -67,6 +67,8 @@ type Deployment struct {
 	ManagementGossip bool
 	// ATMInEachSite gives the service atm `scope: site`, which esign always has. It is then at home on lb-bj-1 and lb-sh-1.
 	ATMInEachSite bool
+	// LargeBank adds nine copies of each service, so that the nodes have 40.
+	LargeBank bool
 	// NoMonitor leaves Prometheus and Alertmanager out.
 	NoMonitor bool
 	// AtOnce starts the nodes together with the routers, as containerlab does, and not when the WAN is up.
@@ -89,6 +91,9 @@ func StartDeployment(tb testing.TB, d Deployment) *Network {
 	}
 	if d.ATMInEachSite {
 		activateATMInEachSite(tb, generated)
+	}
+	if d.LargeBank {
+		addServiceCopies(tb, generated)
 	}
 	if d.EditFiles != nil {
 		d.EditFiles(generated)
@@ -144,7 +149,7 @@ func (n *Network) AwaitServicesAtHome() {
 			active = append(active, holder.Node)
 		}
 		slices.Sort(active)
-		return s.State != control.StateUp || !slices.Equal(active, mainNodes[s.Name]) || len(s.Handovers) > 0
+		return s.State != control.StateUp || !slices.Equal(active, mainNodes[originalOf(s.Name)]) || len(s.Handovers) > 0
 	}
 	for _, name := range Nodes() {
 		node := n.Node(name)

@@ -50,7 +50,7 @@ func TestDeployment(t *testing.T) {
 			continue
 		}
 		t.Run(name, func(t *testing.T) {
-			pair := startDeployments(t, protocol, binaries)
+			pair := startDeployments(t, protocol, [2]variant{{rhid: binaries[0]}, {rhid: binaries[1]}})
 			if rest {
 				figures.Report(t, "deployment-"+name+"-rest", pair.costTable(t))
 			}
@@ -58,7 +58,7 @@ func TestDeployment(t *testing.T) {
 				figures.Report(t, "deployment-"+name+"-terminals", pair.costTableWithTerminals(t))
 			}
 			if len(faults) > 0 {
-				figures.Report(t, "deployment-"+name+"-faults", pair.faultTable(t, faults))
+				figures.Report(t, "deployment-"+name+"-faults", pair.faultTable(t, [2]string{"latest release", "rhid"}, faults))
 			}
 		})
 	}
@@ -67,7 +67,14 @@ func TestDeployment(t *testing.T) {
 	}
 }
 
-// deployments are the reference deployment with the latest release, and with this tree.
+// variant is what differs between two deployments that are compared.
+type variant struct {
+	rhid      string // the binary
+	isV08     bool   // The binary is version 0.8.0, which lacks some keys.
+	largeBank bool   // The nodes have 40 services instead of four.
+}
+
+// deployments are two variants of the reference deployment. The second is compared with the first.
 type deployments [2]*banklab.Network
 
 // atOnce does the same work for both versions at the same time, so that the machine's load affects them alike.
@@ -83,11 +90,12 @@ func atOnce(t *testing.T, work func(version int)) {
 	}
 }
 
-func startDeployments(t *testing.T, protocol banklab.Protocol, binaries [2]string) (pair deployments) {
+func startDeployments(t *testing.T, protocol banklab.Protocol, variants [2]variant) (pair deployments) {
 	t.Helper()
 	atOnce(t, func(version int) {
+		v := variants[version]
 		pair[version] = banklab.StartDeployment(t, banklab.Deployment{
-			Protocol: protocol, Rhid: binaries[version], NoMonitor: true, EditFiles: func(dir string) { adaptFile(t, dir, version == 0) },
+			Protocol: protocol, Rhid: v.rhid, LargeBank: v.largeBank, NoMonitor: true, EditFiles: func(dir string) { adaptFile(t, dir, v.isV08) },
 		})
 		pair[version].Node("srv-bj").ServeBackend(9000)
 		pair[version].Node("srv-sh").ServeBackend(9000)
@@ -97,8 +105,8 @@ func startDeployments(t *testing.T, protocol banklab.Protocol, binaries [2]strin
 }
 
 // adaptFile shortens the hold-down and turns damping off in rhid.yaml, so that the faults can be repeated.
-// For the latest release it removes the keys that are newer.
-func adaptFile(t *testing.T, dir string, forRelease bool) {
+// For version 0.8.0 it removes the keys that are newer.
+func adaptFile(t *testing.T, dir string, forV08 bool) {
 	t.Helper()
 	path := filepath.Join(dir, "rhid.yaml")
 	text, err := os.ReadFile(path)
@@ -106,7 +114,7 @@ func adaptFile(t *testing.T, dir string, forRelease bool) {
 		t.Fatal(err)
 	}
 	edited := strings.ReplaceAll(string(text), "    order:", "    failback: {delay: 2s}\n    damping: {penalty: 0}\n    order:")
-	if forRelease {
+	if forV08 {
 		edited = strings.NewReplacer(", watch_exit: true", "", "watch_servers: true", "min_servers: 1").Replace(edited)
 	}
 	if err := os.WriteFile(path, []byte(edited), 0o600); err != nil {
@@ -121,7 +129,11 @@ func serviceAddress(index int) string {
 
 func (pair deployments) costTable(t *testing.T) string {
 	t.Helper()
-	var costs [2]cost
+	return formatCosts(pair.measureCosts(t))
+}
+
+func (pair deployments) measureCosts(t *testing.T) (costs [2]cost) {
+	t.Helper()
 	atOnce(t, func(version int) {
 		var nodes []*lab.Node
 		for _, name := range banklab.Nodes() {
@@ -129,7 +141,7 @@ func (pair deployments) costTable(t *testing.T) string {
 		}
 		costs[version] = measureCost(t, nodes)
 	})
-	return formatCosts(costs)
+	return costs
 }
 
 func (pair deployments) costTableWithTerminals(t *testing.T) string {
@@ -172,15 +184,16 @@ func manyNodesTable(t *testing.T, binaries [2]string) string {
 
 // cost is what an average node uses. CPU time, wake-ups and packets are for one second.
 type cost struct {
-	rhid, frr usage
-	packets   float64 // sent and received on the uplink, by all programs
+	rhid, frr, haproxy usage
+	packets            float64 // sent and received on the uplink, by all programs
 }
 
 func measureCost(t *testing.T, nodes []*lab.Node) cost {
 	t.Helper()
-	var rhid, frr []int
+	var rhid, frr, haproxy []int
 	for _, node := range nodes {
 		rhid = slices.Concat(rhid, node.Pids("rhid"), node.Pids("exe")) // The lease guard is started as /proc/self/exe.
+		haproxy = append(haproxy, node.Pids("haproxy")...)
 		for _, name := range []string{"watchfrr", "zebra", "staticd", "ospfd", "bfdd"} {
 			frr = append(frr, node.Pids(name)...)
 		}
@@ -190,7 +203,12 @@ func measureCost(t *testing.T, nodes []*lab.Node) cost {
 	}
 	t.Logf("%d nodes have %d processes of rhid, and %d of FRR", len(nodes), len(rhid), len(frr))
 	read := func() cost {
-		return cost{rhid: readUsage(t, len(nodes), rhid...), frr: readUsage(t, len(nodes), frr...), packets: uplinkPackets(t, nodes)}
+		return cost{
+			rhid:    readUsage(t, len(nodes), rhid...),
+			frr:     readUsage(t, len(nodes), frr...),
+			haproxy: readUsage(t, len(nodes), haproxy...),
+			packets: uplinkPackets(t, nodes),
+		}
 	}
 	began := time.Now()
 	before := read()
@@ -200,6 +218,7 @@ func measureCost(t *testing.T, nodes []*lab.Node) cost {
 	return cost{
 		rhid:    after.rhid.ratesSince(before.rhid, seconds),
 		frr:     after.frr.ratesSince(before.frr, seconds),
+		haproxy: after.haproxy.ratesSince(before.haproxy, seconds),
 		packets: (after.packets - before.packets) / seconds,
 	}
 }

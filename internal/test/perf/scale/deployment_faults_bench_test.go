@@ -46,8 +46,8 @@ func deploymentFaults() []deploymentFault {
 	}
 }
 
-// faultTable causes each fault in both deployments at once. RHID_RUNS repeats them.
-func (pair deployments) faultTable(t *testing.T, faults []deploymentFault) string {
+// faultTable causes each fault in both deployments at once. RHID_RUNS repeats them. The headings name the deployments.
+func (pair deployments) faultTable(t *testing.T, headings [2]string, faults []deploymentFault) string {
 	t.Helper()
 	runs, err := strconv.Atoi(cmp.Or(os.Getenv("RHID_RUNS"), "1"))
 	if err != nil {
@@ -64,7 +64,7 @@ func (pair deployments) faultTable(t *testing.T, faults []deploymentFault) strin
 		t.Logf("%s: %.2f s", faults[row].name, seconds[row])
 	}
 	var table strings.Builder
-	table.WriteString("| seconds in each run | latest release | rhid |\n|---|---|---|\n")
+	fmt.Fprintf(&table, "| seconds in each run | %s | %s |\n|---|---|---|\n", headings[0], headings[1])
 	for row, fault := range faults {
 		fmt.Fprintf(&table, "| %s | %.2f | %.2f |\n", fault.name, seconds[row][0], seconds[row][1])
 	}
@@ -137,6 +137,35 @@ func (r *trial) timeLostSite() time.Duration {
 		r.AwaitWAN(router)
 	}
 	return took
+}
+
+// timeRefusingServers returns the time from the refusal of all servers in the main node's site until the other site serves.
+func (r *trial) timeRefusingServers() time.Duration {
+	servers, otherSite := r.Node("srv-bj"), "lb-sh-"
+	if strings.HasPrefix(r.main.Name, otherSite) {
+		servers, otherSite = r.Node("srv-sh"), "lb-bj-"
+	}
+	servers.Must("nft", "table ip fault { chain refuses { type filter hook input priority 0; tcp dport 9000 reject with tcp reset; }; }")
+	began := time.Now()
+	took := r.awaitServiceAt(otherSite).Sub(began)
+	servers.Must("nft", "delete table ip fault")
+	return took
+}
+
+// timeBackupServers returns how long the clients get no answer when all servers in the main node's site refuse.
+func (r *trial) timeBackupServers() (longest time.Duration) {
+	answers := []time.Time{time.Now()}
+	r.timeRefusingServers()
+	for _, attempt := range r.client.Attempts() {
+		if end := attempt.Start.Add(attempt.Took); attempt.Error == "" && end.After(answers[0]) {
+			answers = append(answers, end)
+		}
+	}
+	slices.SortFunc(answers, time.Time.Compare)
+	for i := 1; i < len(answers); i++ {
+		longest = max(longest, answers[i].Sub(answers[i-1]))
+	}
+	return longest
 }
 
 // timeReset returns the time from the silence of a node that retains connections until the first terminal is reset.
