@@ -181,14 +181,19 @@ func (l *loop) requestStop() {
 	l.d.closers.deadline = l.engine.StopDeadline()
 }
 
-// collectCheckEvents batches the pending events, so that a burst causes one election.
+// checkBurstWait is how long the loop waits for more events after a health check has changed.
+const checkBurstWait = time.Millisecond
+
+// collectCheckEvents batches the pending events, so that a burst causes one election. It has to wait for them, because the
+// Runner offers its next event only after its goroutine has run again. When a proxy exits, all its checks change together.
 func (l *loop) collectCheckEvents(first checks.Event) failover.ChecksChanged {
 	batch := failover.ChecksChanged{first}
+	waited := time.After(checkBurstWait)
 	for {
 		select {
 		case next := <-l.d.runner.Events():
 			batch = append(batch, next)
-		default:
+		case <-waited:
 			return batch
 		}
 	}
