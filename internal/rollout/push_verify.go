@@ -96,8 +96,8 @@ func expectNoLoss(before *control.Status) *expectation {
 	return e
 }
 
-// newlyClosedPorts lists the ports at which the node's standby probes have begun to fail. They make it a blocked standby only later, when it
-// has compared itself with the active node. before must not be nil.
+// newlyClosedPorts lists the ports at which the node's standby probes have begun to fail. They make it a blocked standby only later,
+// when it has compared itself with the active node. before must not be nil.
 func newlyClosedPorts(s, before *control.Service, node string) (closed []string) {
 	wereClosed := closedPorts(before, node)
 	for _, text := range closedPorts(s, node) {

@@ -34,7 +34,8 @@ type SSH struct {
 }
 
 // runLentProgram is a shell command that runs the first %d bytes of its input as the agent, and leaves no file behind.
-const runLentProgram = `f=$(mktemp -p /var/lib) || exit; head -c %d >$f && chmod 700 $f && exec 3<$f; rm $f; exec /proc/self/fd/3 ` + AgentCommand
+const runLentProgram = `f=$(mktemp -p /var/lib) || exit; head -c %d >$f && chmod 700 $f && exec 3<$f; rm $f; ` +
+	`exec /proc/self/fd/3 ` + AgentCommand
 
 const ownProgram = "/proc/self/exe"
 

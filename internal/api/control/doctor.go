@@ -23,7 +23,7 @@ type Finding struct {
 	Cause      string          `json:"cause,omitempty"`      // tells the findings of one code apart; for an alarm, its cause
 
 	Nodes   []string `json:"nodes,omitempty"`   // all nodes with the same fault, if there are several
-	About   string   `json:"about,omitempty"`   // what is at fault if no node is: KIND:NAME of a service, server, router, site or vip, or cluster
+	About   string   `json:"about,omitempty"`   // if no node is at fault: KIND:NAME of a service, server, router, site or vip, or cluster
 	Service string   `json:"service,omitempty"` // the affected service, if there is just one
 	Router  string   `json:"router,omitempty"`  // the affected router or local routing daemon
 	RunOn   string   `json:"run_on,omitempty"`  // the node on which to run the correction, if that is not the node at fault

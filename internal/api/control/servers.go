@@ -93,7 +93,8 @@ func (s *Server) Views() (views []ServerView) {
 	return views
 }
 
-// ActiveIn returns where the server is not a backup: the sites, or the nodes if they have none. everywhere means that no node has it as one.
+// ActiveIn returns where the server is not a backup: the sites, or the nodes if they have none.
+// everywhere means that no node has it as a backup.
 func (s *Server) ActiveIn() (places []string, everywhere bool) {
 	everywhere = true
 	for _, at := range s.Nodes {

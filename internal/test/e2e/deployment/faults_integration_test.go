@@ -125,7 +125,8 @@ func (d *deployment) loseServer() {
 	if later := terminals.Stop(); len(later.Lost) > len(result.Lost) {
 		d.T.Errorf("more terminals were lost after %v: %v", deadServerWait, later)
 	}
-	d.logf("before the repair:\n%s%s", d.awaitStatus("lb-sh-1", "the other nodes of its site reach it"), d.Hosts[atm.main].Ask("rhid status servers"))
+	status := d.awaitStatus("lb-sh-1", "the other nodes of its site reach it")
+	d.logf("before the repair:\n%s%s", status, d.Hosts[atm.main].Ask("rhid status servers"))
 	d.consultDoctor(faultOn(control.AlarmServerDown, atm.main), atm.main, "lb-sh-1")
 	d.Must(atm.main, "nft delete table ip dead")
 }

@@ -36,7 +36,11 @@ func (d *deployment) connectionsTo(server string) (connections int) {
 func (d *deployment) replaceServer() {
 	const old = "atm-2"
 	steps := d.job("Replace a server")
-	d.follow(steps[:strings.Index(steps, "The push stops")])
+	beforePush, afterPush, found := strings.Cut(steps, "The push stops")
+	if !found {
+		d.T.Fatal("the job no longer describes the push")
+	}
+	d.follow(beforePush)
 	d.Must(operatorHost, "rhid-push-files")
 	d.logf("while the old server drains:\n%s", d.Hosts[operatorHost].Ask("rhid status servers"))
 	held := d.connectionsTo(old)
@@ -57,7 +61,7 @@ func (d *deployment) replaceServer() {
 	if len(left) == 0 {
 		d.T.Error("the wait has ended before the terminals left")
 	}
-	d.follow(steps[strings.Index(steps, "The push stops"):])
+	d.follow(afterPush)
 }
 
 // releaseApplication follows the job. Each cut terminal connects again at once, and must not be cut a second time.
@@ -82,7 +86,8 @@ func (d *deployment) releaseApplication() {
 		d.T.Error("the terminals have not gone from Beijing's servers to Shanghai's")
 	}
 	since := fmt.Sprintf("%.0fs", time.Since(began).Seconds())
-	if alarms := d.Must(operatorHost, "rhid audit show --kind alarm --since "+since+" | grep begins || true"); strings.TrimSpace(alarms) != "" {
+	alarms := d.Must(operatorHost, "rhid audit show --kind alarm --since "+since+" | grep begins || true")
+	if strings.TrimSpace(alarms) != "" {
 		d.T.Errorf("the release has raised alarms:\n%s", alarms)
 	}
 	const query = `promtool query instant http://localhost:9090 'max_over_time(ALERTS{alertstate="firing"}[%s])'`
@@ -136,7 +141,8 @@ func TestDeadServersAreOneEntry(t *testing.T) {
 	d := startFreshHosts(t, "BGP", testfile.Only(t, filepath.Join(hostlab.BuildPackages(t, "package"), "*.deb")))
 	var flags strings.Builder
 	for i := 101; i < 101+services-len([]bankService{atm, pos, counter, esign}); i++ {
-		fmt.Fprintf(&flags, "--vip s%d=10.255.0.%[1]d --port s%[1]d=8100 --haproxy s%[1]d=beijing:10.9.1.%[1]d:9000,shanghai:10.9.2.%[1]d:9000 ", i)
+		fmt.Fprintf(&flags, "--vip s%d=10.255.0.%[1]d --port s%[1]d=8100 ", i)
+		fmt.Fprintf(&flags, "--haproxy s%[1]d=beijing:10.9.1.%[1]d:9000,shanghai:10.9.2.%[1]d:9000 ", i)
 	}
 	const lastRule = "tcp dport 8004 accept\n"
 	d.follow(strings.NewReplacer(">cluster.flags", flags.String()+">cluster.flags", lastRule, lastRule+"    tcp dport 8100 accept\n").
