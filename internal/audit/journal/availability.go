@@ -47,6 +47,7 @@ func AvailabilityOf(records []Record, since, now time.Time) []Availability {
 // Availability returns the availability of each service in the period of the query, which must set History, From
 // and To. A node writes few records while all is well, so knownUntil says until when the journal's node is known to
 // have run. Zero means until the last record. The configured services are listed even if no record names them.
+// A service that was retired before the period is left out, unless the query names it.
 func (r *Reader) Availability(knownUntil time.Time, configured ...string) ([]Availability, error) {
 	l := newLedger(r.query.From)
 	for _, name := range configured {
@@ -56,7 +57,14 @@ func (r *Reader) Availability(knownUntil time.Time, configured ...string) ([]Ava
 		return nil, err
 	}
 	all := l.account(r.query.From, r.query.To, cmp.Or(knownUntil, l.latest))
-	return slices.DeleteFunc(all, func(a Availability) bool { return r.query.Service != "" && !r.query.namesService(a.Service) }), nil
+	isLeftOut := func(a Availability) bool {
+		if r.query.Service != "" {
+			return !r.query.namesService(a.Service)
+		}
+		retiredAt := l.services[a.Service].retiredAt
+		return !retiredAt.IsZero() && retiredAt.Before(r.query.From) && !slices.Contains(configured, a.Service)
+	}
+	return slices.DeleteFunc(all, isLeftOut), nil
 }
 
 func (l *ledger) account(from, to, knownUntil time.Time) (all []Availability) {

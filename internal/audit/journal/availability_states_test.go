@@ -182,6 +182,30 @@ func TestAvailabilityListsServicesWithoutRouteRecords(t *testing.T) {
 	}
 }
 
+func TestAvailabilityLeavesOutRetiredServices(t *testing.T) {
+	retired := []Record{stateRecord(10, "a", control.FoundServed), stateRecord(20, "a", control.FoundRemoved)}
+	returned := append(slices.Clone(retired), stateRecord(25, "a", control.FoundServed))
+	for name, test := range map[string]struct {
+		records    []Record
+		from       int
+		service    string
+		configured []string
+		wantListed bool
+	}{
+		"retired before the period": {records: retired, from: 30},
+		"retired in the period":     {records: retired, from: 15, wantListed: true},
+		"asked for":                 {records: retired, from: 30, service: "pos", wantListed: true},
+		"configured again":          {records: retired, from: 30, configured: []string{"pos"}, wantListed: true},
+		"served again":              {records: returned, from: 30, wantListed: true},
+	} {
+		q := Query{From: second(test.from), To: second(100), Service: test.service}
+		got := readAvailability(t, writeRecords(t, test.records), q, test.configured...)
+		if isListed := len(got) == 1; isListed != test.wantListed {
+			t.Errorf("%s: the service is listed: %t, want %t", name, isListed, test.wantListed)
+		}
+	}
+}
+
 func TestAvailabilityOfReleasedJournals(t *testing.T) {
 	dirs, err := filepath.Glob("../../test/compat/testdata/*/*/state/journal")
 	if err != nil || len(dirs) == 0 {

@@ -28,6 +28,7 @@ type serviceLedger struct {
 	withdrawals []cause // every end of a route that has a reason
 	faults      []cause // the faults of active nodes
 	handovers   handovers
+	retiredAt   time.Time // when a node removed the service from its configuration; zero if any node has recorded a state since
 
 	// ledger.close fills these.
 	held             []*control.Held // by their start
@@ -95,7 +96,7 @@ func (l *ledger) takeServiceRecord(r *Record, own *run) {
 	case r.Kind == "intent" && l.services[r.Service] != nil:
 		l.services[r.Service].handovers.trackShift(r)
 	case r.IsStateEvent():
-		l.service(r.Service)
+		l.service(r.Service).trackRetirement(r)
 		own.trackState(r, l.outOfContact(r.Node))
 	case r.Kind == "service" && isVerdict(r.What):
 		l.trackVerdict(r)
@@ -103,6 +104,14 @@ func (l *ledger) takeServiceRecord(r *Record, own *run) {
 		own.trackProbes(r, l.service(r.Service))
 	case r.Kind == "route":
 		l.service(r.Service)
+	}
+}
+
+// trackRetirement applies a state event to retiredAt.
+func (s *serviceLedger) trackRetirement(r *Record) {
+	s.retiredAt = time.Time{}
+	if r.What == control.FoundRemoved {
+		s.retiredAt = r.Time
 	}
 }
 
