@@ -4,6 +4,7 @@ package deployment
 
 import (
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"rhid/internal/test/hostlab"
@@ -58,6 +59,11 @@ func (d *deployment) goBackToV08() {
 	d.follow(steps)
 	d.Must(operatorHost, "rm new/*.deb")
 	hostlab.Output(d.T, "cp", hostlab.BuildReleasedDeb(d.T, lab.V08Release), d.Hosts[operatorHost].File("/root/new/"))
-	d.follow(d.job("Upgrade"))
+	const lastCommand = "rhid status standbys"
+	job, _ := d.cut(d.job("Upgrade"), operatorHost+"# "+lastCommand+" --wait") // 0.8.0 lacks the flag.
+	d.follow(job + "```\n")
+	if standbys := d.Must(operatorHost, lastCommand); strings.Contains(standbys, "blocked") {
+		d.T.Errorf("a standby is blocked after the way back:\n%s", standbys)
+	}
 	d.runPastedScript()
 }
