@@ -130,6 +130,7 @@ func (s *service) status(drills *drill.Runner) status.Service {
 	out.ClientsSince = s.alarms.ClientsSince
 	out.LANFaultAt = s.alarms.LANFaultAt
 	out.PartialLoss = s.alarms.PartialLoss
+	out.NeverReached = s.evidence.NeverReached()
 	out.SpotChecks = s.spotChecks.Published()
 	out.FilteredSince = s.alarms.FilteredSince
 	out.RefusedSince = s.alarms.RefusedSince

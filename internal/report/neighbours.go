@@ -12,6 +12,7 @@ import (
 	"rhid/internal/alarm"
 	"rhid/internal/api/control"
 	"rhid/internal/config/model"
+	"rhid/internal/failover/timing"
 )
 
 func (s *Snapshot) neighbours() []control.Neighbour {
@@ -60,6 +61,7 @@ func (s *Snapshot) neighbourAlarms() []control.Alarm {
 	}
 	for _, c := range s.neighbours() {
 		switch {
+		case s.isStillConnecting(&c):
 		case !c.Failing.IsZero():
 			add(control.AlarmNeighbourDown, c.Name, c.Failing, cmp.Or(c.Why, "no session yet"))
 		case c.Established && s.Now.Sub(c.Since) >= AlarmAfter && c.BFD != nil && c.BFD.State != bfd.Up.String():
@@ -72,6 +74,25 @@ func (s *Snapshot) neighbourAlarms() []control.Alarm {
 		out = append(out, floodAlarm(s.Model, c.NeighbourStatus)...)
 	}
 	return append(out, s.routingDaemonAlarms()...)
+}
+
+const (
+	// firstSessionLimit is how long after the daemon's start a router may take to accept a session. It ends before the first alarms
+	// are journalled, so that an alarm continues across a restart.
+	firstSessionLimit = timing.Ready - time.Second
+	// firstStableLimit also allows for the time in which a session that was reset once becomes stable.
+	firstStableLimit = timing.Ready + 5*time.Second
+)
+
+// isStillConnecting reports whether the daemon has just started, and its first session with a router is still on its way. A router
+// often resets that session once, for example while it loads its own configuration.
+func (s *Snapshot) isStillConnecting(n *control.Neighbour) bool {
+	wasNeverStable := !n.Failing.IsZero() && n.Failing.Sub(s.Started) < AlarmAfter
+	limit := firstSessionLimit
+	if n.Established {
+		limit = firstStableLimit
+	}
+	return wasNeverStable && s.Now.Sub(s.Started) < limit
 }
 
 // routingDaemonAlarms returns an alarm for each local routing daemon that cannot export the routes.

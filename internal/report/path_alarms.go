@@ -318,8 +318,10 @@ func (s *Snapshot) ownProbeResults() (unreached map[*Service]netip.Prefix, answe
 		for i := range s.Services {
 			r := &s.Services[i]
 			for _, path := range node.Service(r.Model.Name).Paths {
-				neverAnswered := path.Lost() && !path.Suspect && !path.Filtered && !s.isDiverted(&path)
-				if neverAnswered && s.Now.Sub(r.Changed) > firstReachLimit {
+				// In a failover, the probes of a VIP that they have reached before are also lost without being suspect.
+				neverAnswered := slices.Contains(r.NeverReached, path.VIP)
+				isUnexplained := path.Lost() && !path.Suspect && !path.Filtered && !s.isDiverted(&path)
+				if neverAnswered && isUnexplained && s.Now.Sub(r.Changed) > firstReachLimit {
 					unreached[r] = path.VIP
 				} else if len(path.Nodes) > 0 && path.Nodes[0] != node.Name {
 					answerers[probeAnswerer{node: path.Nodes[0], ipv4: path.VIP.Addr().Is4()}] = true

@@ -59,6 +59,19 @@ func (s *Service) OwnPaths(yield func(cluster.Path) bool) {
 	}
 }
 
+// NeverReached returns the VIPs whose path probes are lost, and are not known to have ever passed. Only reports read it.
+func (s *Service) NeverReached() (vips []netip.Prefix) {
+	if s.view.Remote {
+		return nil
+	}
+	for _, vip := range s.view.VIPs() {
+		if path := s.path(vip); path.Lost && !path.EverAnswered {
+			vips = append(vips, vip)
+		}
+	}
+	return vips
+}
+
 // allReports iterates over the reports of this node and of its live peers, with the name of each node.
 func (s *Service) allReports(vip netip.Prefix) iter.Seq2[string, cluster.Path] {
 	return func(yield func(string, cluster.Path) bool) {

@@ -59,6 +59,9 @@ type Service struct {
 
 	PartialLoss PartialLoss
 
+	// NeverReached lists the VIPs whose path probes from this node are lost, and are not known to have ever passed.
+	NeverReached []netip.Prefix
+
 	// SpotChecks is what this node has seen of the clients' traffic at the ports that no service probe tests.
 	SpotChecks []cluster.SpotCheck
 
