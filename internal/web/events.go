@@ -34,7 +34,11 @@ type eventLog struct {
 	lines      []*eventLine
 	latest     map[happening]*eventLine
 	announcing map[string]map[string]bool // by node and service
+	listed     map[announcement]bool      // the announcements that have a line, and whose end has none yet
 }
+
+// announcement is one node's route of a service.
+type announcement struct{ node, service string }
 
 // happening is what the events of one line have in common.
 type happening struct {
@@ -46,7 +50,9 @@ type happening struct {
 
 // events lists the latest moves, alarms and operators' commands. `rhid events` has all the rest.
 func (v *view) events(recorded []control.Event) {
-	log := eventLog{self: v.Node, latest: map[happening]*eventLine{}, announcing: map[string]map[string]bool{}}
+	log := eventLog{
+		self: v.Node, latest: map[happening]*eventLine{}, announcing: map[string]map[string]bool{}, listed: map[announcement]bool{},
+	}
 	for _, e := range v.clusterEvents(recorded) {
 		log.take(e)
 	}
@@ -88,8 +94,11 @@ func (l *eventLog) take(e control.Event) {
 	case "service":
 		l.takeVerdict(e)
 	case control.EventFailover:
-		// The failover says more than the new active node's announcement, which came just before it.
+		// The failover says more than the announcement and the withdrawal of which it consists.
+		from := happeningOf(e).from
 		l.retract(happening{kind: "service", what: "announce", to: e.Node}, e, sameHappening)
+		l.retract(happening{kind: "service", what: "withdraw", to: from}, e, sameHappening)
+		delete(l.listed, announcement{node: from, service: e.Subject})
 		e.Detail = ""
 		l.merge(e, sameHappening)
 	case "alarm":
@@ -109,8 +118,7 @@ func (l *eventLog) take(e control.Event) {
 	}
 }
 
-// takeVerdict adds a line when a node begins to announce a service. A withdrawal has none, because it leads to another
-// node's announcement or to an alarm, unless an operator has asked for it.
+// takeVerdict adds a line when a node begins to announce a service, and another when it withdraws that announcement.
 func (l *eventLog) takeVerdict(e control.Event) {
 	verdict := strings.TrimPrefix(e.What, "would ") // in shadow mode
 	if !slices.Contains([]string{"announce", "hold", "withdraw"}, verdict) {
@@ -121,8 +129,15 @@ func (l *eventLog) takeVerdict(e control.Event) {
 	}
 	// A backup route moves nothing while the active node is reachable.
 	announces := verdict == "announce" && e.Code != string(services.CodeBackup)
-	if announces && !l.announcing[e.Node][e.Subject] {
-		l.merge(control.Event{Time: e.Time, Node: e.Node, Kind: e.Kind, Subject: e.Subject, What: e.What}, time.Second)
+	line := control.Event{Time: e.Time, Node: e.Node, Kind: e.Kind, Subject: e.Subject, What: e.What}
+	own := announcement{node: e.Node, service: e.Subject}
+	switch {
+	case announces && !l.announcing[e.Node][e.Subject]:
+		l.merge(line, time.Second)
+		l.listed[own] = true
+	case verdict == "withdraw" && l.listed[own]:
+		l.merge(line, time.Second)
+		delete(l.listed, own)
 	}
 	l.announcing[e.Node][e.Subject] = announces
 }

@@ -109,3 +109,27 @@ func TestRewordingKeepsTheFactsOfAnEventLine(t *testing.T) {
 func TestRolloutOfAnOlderReleaseIsShownWhole(t *testing.T) {
 	wantEventLines(t, "0s|a|daemon|a|rolled-out||0a1b2c by li: CHG2", "A rollout changed the configuration of a 0a1b2c by li: CHG2")
 }
+
+func TestWithdrawalEndsAListedAnnouncement(t *testing.T) {
+	wantEventLines(t, `
+		0s|a|service|pos|withdraw|not-checked
+		1s|b|service|atm|announce|chosen
+		3s|a|service|atm|announce|chosen
+		3s|b|service|atm|hold|handover
+		5s|b|service|atm|withdraw|better-node
+		6s|b|service|atm|withdraw|drained
+		7s|c|service|atm|announce|backup
+		8s|c|service|atm|withdraw|better-node`,
+		"b has withdrawn atm", "a now announces atm", "b now announces atm")
+}
+
+func TestFailoverIncludesItsWithdrawal(t *testing.T) {
+	for _, withdrawal := range []string{"60s", "63s"} {
+		wantEventLines(t, `
+			0s|a|service|atm|announce|chosen
+			`+withdrawal+`|a|service|atm|withdraw|check-down
+			61s|b|service|atm|announce|chosen
+			62s|b|failover|atm|taken over|check-down`,
+			"atm failed over to b from a: its health check failed", "a now announces atm")
+	}
+}
