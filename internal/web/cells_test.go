@@ -5,6 +5,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"rhid/cluster"
 	"rhid/internal/api/control"
 	"rhid/internal/report"
 	"rhid/services"
@@ -80,4 +81,60 @@ func TestMapCountsTheConnectionsOfEveryNode(t *testing.T) {
 	v.Reports[1] = host{Node: "lb-2", Local: &report.Local{}, Missing: "does not answer"}
 	v.countConnections()
 	wantOnPage(t, "en", v, "active<small>connections not counted<")
+}
+
+// The service is active on lb-2 and lb-3, and the evidence shows that lb-2 serves port 443.
+func TestEachCellIsJudgedByItsOwnEvidence(t *testing.T) {
+	const served, unverified, failed = control.DeliveryServed, control.DeliveryUnverified, control.DeliveryFailed
+	for name, tt := range map[string]struct {
+		delivery control.Delivery
+		other    control.Evidence
+		want     [2]control.Delivery
+	}{
+		"nobody probes the other site": {
+			unverified, control.Evidence{Port: 443, State: control.StateUnverified}, [2]control.Delivery{served, unverified},
+		},
+		"nobody probes another port": {
+			unverified, control.Evidence{Port: 53, State: control.StateUnverified}, [2]control.Delivery{unverified, unverified},
+		},
+		"the other site's probes are lost": {
+			control.DeliveryPartial, control.Evidence{Port: 443, State: control.StateDown}, [2]control.Delivery{served, failed},
+		},
+		"both sites reach lb-2": {
+			served, control.Evidence{Port: 443, State: control.StateUp, Nodes: []string{"lb-2"}}, [2]control.Delivery{served, unverified},
+		},
+	} {
+		cells := map[string]*cell{"lb-2": {Word: "holder"}, "lb-3": {Word: "holder"}}
+		markClients(cells, &control.Service{
+			Delivery: tt.delivery, Holders: []control.Holder{{Node: "lb-2"}, {Node: "lb-3"}},
+			Evidence: []control.Evidence{{Port: 443, State: control.StateUp, Nodes: []string{"lb-2"}}, tt.other},
+		})
+		if got := [2]control.Delivery{cells["lb-2"].Clients, cells["lb-3"].Clients}; got != tt.want {
+			t.Errorf("%s: got %v, want %v", name, got, tt.want)
+		}
+	}
+}
+
+func TestStandbyThatWouldDropClientsIsNotNext(t *testing.T) {
+	for name, tt := range map[string]struct {
+		standby control.ReadinessState
+		clients control.ServiceState
+		want    string
+	}{
+		"it is blocked": {
+			control.StandbyBlocked, control.StateUp, `standby<small class="standby-blocked" title="">× port blocked`,
+		},
+		"clients fail at that port": {
+			control.StandbyUntested, control.StateDown, `standby<small class="standby-blocked" title="">× probe dropped`,
+		},
+		"an allow list may explain it": {control.StandbyUntested, control.StateUp, "standby<small>takes over next"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			ports := []control.PortReadiness{{Port: 443, State: tt.standby, Reason: string(cluster.StandbyDrops)}}
+			wantOnPage(t, "en", viewOf(control.Service{
+				Evidence:  []control.Evidence{{Port: 443, State: tt.clients}},
+				Readiness: []control.Readiness{{Node: "lb-3", State: tt.standby, Ports: ports}},
+			}), tt.want)
+		})
+	}
 }
