@@ -3,23 +3,26 @@ package web
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"rhid/internal/alarm"
 	"rhid/internal/api/control"
 )
 
-// alarmLine is one line of the alarm list: an alarm, or the same alarm on several nodes.
+// alarmLine is one line of the alarm list: an alarm with its repeats on other nodes, and for other services, routers or servers.
 type alarmLine struct {
 	*control.AlarmGroup
 
-	Hosts []string // its nodes, unless its subject names them or the cluster has only one
-	Drift bool     // different configurations may be the cause
+	Hosts    []string // its nodes, unless its subject names them or the cluster has only one
+	Likewise []string // the subjects of the repeats
+	Drift    bool     // different configurations may be the cause
 }
 
-// alarmSection holds the alarms with one code and cause, so that hundreds of them hide neither other alarms nor the services.
+// alarmSection holds the faults with one code and cause, so that hundreds of them hide neither other faults nor the services.
 type alarmSection struct {
 	Code   string
 	Cause  alarm.Cause
+	Worst  alarm.Severity // of its faults, with the alarms that they have caused
 	Alarms []alarmLine
 }
 
@@ -36,56 +39,90 @@ func (s alarmSection) OnlyDrill() bool {
 
 // Colour returns the style sheet's class: red if traffic may be lost, and amber otherwise.
 func (s alarmSection) Colour() string {
-	if control.Severity(s.Code) == control.Critical {
+	if s.Worst == alarm.Critical {
 		return "red"
 	}
 	return "amber"
 }
 
-// groupAlarms lists the alarms of all nodes by code and cause, worst first.
+// groupAlarms lists the faults of the whole cluster by code and cause, the most urgent first.
 func (v *view) groupAlarms() {
-	all := v.clusterAlarms()
-	control.LinkAlarms(all, v.Node)
-	groups := control.GroupAlarms(all, v.Node)
-	v.Raised = len(groups)
-	for i := range groups {
-		g := &groups[i]
-		at := slices.IndexFunc(v.Alarms, func(s alarmSection) bool { return s.Code == g.Code && s.Cause == g.Cause })
+	v.faults = control.Faults(v.clusterAlarms(), v.Node)
+	slices.SortStableFunc(v.faults, func(a, b control.Fault) int {
+		return cmp.Or(cmp.Compare(b.Worst.Rank(), a.Worst.Rank()), cmp.Compare(impactOf(&b), impactOf(&a)))
+	})
+	v.Raised = len(v.faults)
+	for i := range v.faults {
+		f := &v.faults[i]
+		at := slices.IndexFunc(v.Alarms, func(s alarmSection) bool { return s.Code == f.Code && s.Cause == f.Cause && s.Worst == f.Worst })
 		if at < 0 {
 			at = len(v.Alarms)
-			v.Alarms = append(v.Alarms, alarmSection{Code: g.Code, Cause: g.Cause})
+			v.Alarms = append(v.Alarms, alarmSection{Code: f.Code, Cause: f.Cause, Worst: f.Worst})
 		}
-		line := newAlarmLine(g)
-		line.Drift = v.Differences != nil && g.Row().FromDrift
+		line := newAlarmLine(&f.AlarmGroup, f.Repeats)
+		line.Drift = v.Differences != nil && f.Row().FromDrift
 		if len(v.Hosts) == 1 {
 			line.Hosts = nil
 		}
 		v.Alarms[at].Alarms = append(v.Alarms[at].Alarms, line)
 	}
-	slices.SortStableFunc(v.Alarms, func(a, b alarmSection) int {
-		first, second := alarm.Lookup(a.Code), alarm.Lookup(b.Code)
-		return cmp.Or(cmp.Compare(second.Severity.Rank(), first.Severity.Rank()), cmp.Compare(second.Headline, first.Headline))
-	})
 }
 
-func newAlarmLine(g *control.AlarmGroup) alarmLine {
+// groupsOf returns the leading alarms of a fault, and those that they have caused.
+func groupsOf(f *control.Fault) []control.AlarmGroup {
+	return slices.Concat([]control.AlarmGroup{f.AlarmGroup}, f.Repeats, f.Followers)
+}
+
+// impactOf returns the worst condition into which a fault puts a service. A fault for which services move reduces their redundancy.
+func impactOf(f *control.Fault) (worst alarm.Condition) {
+	for _, g := range groupsOf(f) {
+		worst = max(worst, g.Row().Headline)
+		if alarm.CausesFailover(g.Code) {
+			worst = max(worst, alarm.ReducedRedundancy)
+		}
+	}
+	return worst
+}
+
+func newAlarmLine(g *control.AlarmGroup, repeats []control.AlarmGroup) alarmLine {
 	line := alarmLine{AlarmGroup: g, Hosts: g.Nodes}
 	if len(g.Members) == 1 && (control.Shared(g.Code) || slices.Contains(g.Nodes, g.What)) {
 		line.Hosts = nil
 	}
+	for i := range repeats {
+		subject := cmp.Or(repeats[i].Subject(), strings.Join(repeats[i].Nodes, ", "))
+		if !slices.Contains(line.Likewise, subject) {
+			line.Likewise = append(line.Likewise, subject)
+		}
+	}
 	return line
 }
 
-// ListedFollowers returns the alarms that this one has caused, as far as the page has room for them.
-func (a alarmLine) ListedFollowers() (lines []alarmLine) {
-	for i := range min(len(a.Followers), maxFollowers) {
-		lines = append(lines, newAlarmLine(&a.Followers[i]))
+// followerLines returns a line for each code and cause among the alarms that this one has caused.
+func (a alarmLine) followerLines() (lines []alarmLine) {
+	var kinds [][]control.AlarmGroup
+	for _, g := range a.Followers {
+		at := slices.IndexFunc(kinds, func(kind []control.AlarmGroup) bool { return kind[0].Code == g.Code && kind[0].Cause == g.Cause })
+		if at < 0 {
+			at = len(kinds)
+			kinds = append(kinds, nil)
+		}
+		kinds[at] = append(kinds[at], g)
+	}
+	for _, kind := range kinds {
+		lines = append(lines, newAlarmLine(&kind[0], kind[1:]))
 	}
 	return lines
 }
 
-// OmittedFollowers counts the followers that ListedFollowers leaves out.
-func (a alarmLine) OmittedFollowers() int { return max(0, len(a.Followers)-maxFollowers) }
+// ListedFollowers returns the alarms that this one has caused, as far as the page has room for them.
+func (a alarmLine) ListedFollowers() []alarmLine {
+	lines := a.followerLines()
+	return lines[:min(len(lines), maxFollowers)]
+}
+
+// OmittedFollowers counts the lines that ListedFollowers leaves out.
+func (a alarmLine) OmittedFollowers() int { return max(0, len(a.followerLines())-maxFollowers) }
 
 // clusterAlarms returns the alarms of the status, and those in the peers' reports that it lacks, on the local clock.
 func (v *view) clusterAlarms() []control.Alarm {

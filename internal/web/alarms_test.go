@@ -1,6 +1,7 @@
 package web
 
 import (
+	"fmt"
 	"html"
 	"testing"
 
@@ -43,6 +44,16 @@ func TestSameAlarmOnSeveralNodesIsOneLine(t *testing.T) {
 	v.groupAlarms()
 	wantOnPage(t, "en", v, ">1 alarm<", ">wan on lb-1, lb-2, lb-3<")
 	wantOnPage(t, "zh", v, ">1 条告警<", ">wan（lb-1, lb-2, lb-3）<")
+}
+
+// Outages without a known cause may have different ones, so they are not joined.
+func TestLongListOfFaultsIsCut(t *testing.T) {
+	v := viewOf(control.Service{State: control.StateUp})
+	for i := range 100 {
+		v.Status.Alarms = append(v.Status.Alarms, serviceAlarms(control.AlarmNoHolder, fmt.Sprint("s", i))...)
+	}
+	v.groupAlarms()
+	wantOnPage(t, "en", v, `id="alarms"`, ">100 alarms<", ">70 more<")
 }
 
 func TestDeadApplicationDoesNotReadAsARoutingFault(t *testing.T) {

@@ -23,7 +23,7 @@ func TestAPIServesDrillReports(t *testing.T) {
 
 func TestPageMarksDrills(t *testing.T) {
 	snap := busy(t, 4)
-	snap.Alarms = serviceAlarms(control.AlarmNoStandby, "s0", "s1", "s2", "s3")
+	snap.Alarms = serviceAlarms(control.AlarmNoHolder, "s0", "s1", "s2", "s3")
 	for i := range snap.Alarms {
 		snap.Alarms[i].Drill = true
 	}

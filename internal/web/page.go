@@ -50,6 +50,8 @@ func pages() map[string]*template.Template {
 			"lookup":   messages.lookup,
 			"label":    messages.label,
 			"event":    messages.describeEvent,
+			"headline": messages.describeHeadline,
+			"some":     func(names []string) string { return messages.listNames(slices.Values(names)) },
 			"evidence": messages.describeEvidence,
 			"text":     messages.text,
 			"services": messages.nameServices,
@@ -178,6 +180,7 @@ func (s *server) buildView(ctx context.Context, find string) (*view, error) {
 	v.groupAlarms()
 	v.events(s.src.RecordedEvents())
 	held = slices.DeleteFunc(held, func(h control.Held) bool { return h.Node == "" })
-	v.timeline(append(held, s.src.Outages(snap.Now.Add(-timelineWindow))...))
+	v.held = held
+	v.timeline(slices.Concat(held, s.src.Outages(snap.Now.Add(-timelineWindow))))
 	return v, nil
 }

@@ -45,6 +45,9 @@ type view struct {
 	Worst    alarm.Condition // the worst condition of any service
 	Affected []string        // services in that condition
 
+	faults []control.Fault // of the whole cluster, the most urgent first
+	held   []control.Held  // which node has announced which service in the time of the timeline
+
 	namesInHeadline bool // Affected lists DNS names instead of services
 }
 

@@ -43,7 +43,7 @@ func TestSearchAndProblemsComeFirst(t *testing.T) {
 	snap.Services[150].Plan.Wanted = 2
 	v := newView(snap, "")
 	v.groupAlarms()
-	wantOnPage(t, "en", v, `id="search"`, ">no-holder<", ">no-standby<", ">100 alarms<", ">70 more<",
+	wantOnPage(t, "en", v, `id="search"`, ">no-holder<", ">no-standby<", ">wanted-not-actual<", "Likewise: ", ", 95 more<",
 		`"service red"`, ">s199</a>", `"service amber"`, ">s150</a>", ">s0</a>", "140 more services")
 }
 

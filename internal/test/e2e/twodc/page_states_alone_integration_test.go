@@ -39,7 +39,7 @@ func testPageStates(d *dc, count int) {
 		sharedProxy[node].Kill()
 		lastProxy[node].Kill()
 	}
-	b.until("no standby is left", fmt.Sprintf(`document.title.startsWith('No standby: %d services')`, count))
+	b.until("no standby is left", fmt.Sprintf(`/^a1, a2, b1 cannot serve .*; %d services have no standby/.test(document.title)`, count))
 	b.until("the header is amber", `getComputedStyle(document.querySelector('header')).backgroundColor === 'rgb(245, 179, 36)'`)
 	b.pictureInBothLanguages(fmt.Sprint("amber-", count))
 
