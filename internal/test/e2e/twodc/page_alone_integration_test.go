@@ -24,6 +24,8 @@ import (
 	"github.com/chromedp/cdproto/network"
 	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
+
+	"rhid/internal/test/lab"
 )
 
 // TestPage shows one host's page in a browser while another host fails, and then every server. Screenshots go to
@@ -96,16 +98,21 @@ type browser struct {
 // browse starts Chromium outside the lab, with its own route to the host.
 func (d *dc) browse(host string) (b *browser, leave func()) {
 	d.t.Helper()
+	return startBrowser(d.t, d.Node(host))
+}
+
+func startBrowser(t *testing.T, host *lab.Node) (b *browser, leave func()) {
+	t.Helper()
 	to := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: pageAt})
 	to.Transport = &http.Transport{DialContext: func(context.Context, string, string) (net.Conn, error) {
-		return d.Node(host).Dial(netip.MustParseAddrPort(pageAt), dcUp)
+		return host.Dial(netip.MustParseAddrPort(pageAt), dcUp)
 	}}
 	way := httptest.NewServer(to)
-	ctx, stop := chromedp.NewContext(d.t.Context(),
+	ctx, stop := chromedp.NewContext(t.Context(),
 		chromedp.WithAllocatorOptions(chromedp.NoSandbox, chromedp.DisableGPU, chromedp.ExecPath("chromium")))
-	b = &browser{t: d.t, ctx: ctx, base: way.URL}
+	b = &browser{t: t, ctx: ctx, base: way.URL}
 	if err := chromedp.Listen(ctx, b.recordEvent); err != nil {
-		d.t.Fatalf("starting Chromium: %v", err)
+		t.Fatalf("starting Chromium: %v", err)
 	}
 	return b, func() { stop(); way.Close() }
 }
