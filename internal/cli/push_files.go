@@ -46,7 +46,8 @@ and nothing was changed.`,
 			if cmd.Flags().Changed("revision") && push.Revision < 1 {
 				return usagef("--revision %d: give a number that an earlier push has printed", push.Revision)
 			}
-			if push.Directory, err = os.Getwd(); err != nil {
+			push.Directory, err = os.Getwd()
+			if err != nil {
 				return err
 			}
 			push.File = configArgument(args)

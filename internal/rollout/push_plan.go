@@ -23,7 +23,8 @@ type RefusedError struct{ error }
 // Prepare validates the files, locks the nodes that it can reach, and puts them in order.
 func (p *Push) Prepare(ctx context.Context) (err error) {
 	p.driver = Rollout{Report: p.Report, Warn: p.Warn, Waiting: func([]string, *control.Status) {}, Wait: outageLimit}
-	if p.cfg, err = config.LoadAlone(p.File, p.Host); err != nil {
+	p.cfg, err = config.LoadAlone(p.File, p.Host)
+	if err != nil {
 		return err
 	}
 	if err := p.readDirectory(ctx); err != nil {
@@ -47,10 +48,12 @@ func (p *Push) Prepare(ctx context.Context) (err error) {
 }
 
 func (p *Push) readDirectory(ctx context.Context) (err error) {
-	if p.monitor, err = readMonitor(p.Directory); err != nil || p.Revision != 0 {
+	p.monitor, err = readMonitor(p.Directory)
+	if err != nil || p.Revision != 0 {
 		return err
 	}
-	if p.files, err = readFileSet(p.Directory, sitesOf(p.cfg)); err != nil {
+	p.files, err = readFileSet(p.Directory, sitesOf(p.cfg))
+	if err != nil {
 		return err
 	}
 	if err := p.files.checkNames(p.Directory, sitesOf(p.cfg)); err != nil {
@@ -90,7 +93,8 @@ func (p *Push) connect() error {
 // inspect starts a node's agent. It lends this program to a node whose own rhid is older, or missing.
 func (p *Push) inspect(n *pushNode) error {
 	start := func(ssh SSH) (err error) {
-		if n.agent, err = ssh.connect(n.Node); err != nil {
+		n.agent, err = ssh.connect(n.Node)
+		if err != nil {
 			return err
 		}
 		answer, err := n.agent.call(request{Op: opInspect, Salt: []byte{0}})
