@@ -114,7 +114,7 @@ func TestThreeDeadProxiesOfFourAreReportedEverywhere(t *testing.T) {
 	for _, node := range []string{"a1", "b1", "b2"} {
 		f.awaitServiceFaults(node, "cannot-serve atm@a1", "cannot-serve atm@a2", "cannot-serve atm@b1", "check-warning solo a2", "no-standby atm")
 	}
-	expectInBody(t, "http://"+web+"/", "No standby: atm", "solo")
+	expectInBody(t, "http://"+web+"/", "a1, a2, b1 cannot serve atm; atm has moved to b2; atm has no standby", "solo")
 	expectInBody(t, "http://"+web+"/api/v1/status", "自动柜员机")
 	expectInBody(t, "http://"+web+"/metrics",
 		`rhid_service_standbys{service="atm"} 0`, `rhid_service_standbys_expected{service="atm"} 3`,

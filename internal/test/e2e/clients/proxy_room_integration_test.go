@@ -128,15 +128,14 @@ func TestServicesHaveTheirOwnRoom(t *testing.T) {
 	b.silenceServer()
 }
 
-// silenceServer requires that the terminals of a silent server are closed when HAProxy marks it down, and are served by the other.
+// silenceServer requires that the terminals of a silent server are closed when its connections time out, and are served by the other.
 func (b *bank) silenceServer() {
 	b.t.Helper()
-	const markDownLimit = 15 * time.Second // HAProxy makes three checks, each with a pause and a timeout of 2 s.
-	terminals := b.client.StartTerminals(bankATM, lab.TerminalOptions{Held: 10})
+	terminals := b.client.StartTerminals(bankATM, lab.TerminalOptions{Held: 10, Timeout: 2 * closeTime})
 	route := b.Node("tor-bj").WatchFIB("10.255.0.10/32")
 	route.Reset()
 	b.Node("srv-bj").Must("nft", "table inet silence { chain input { type filter hook input priority 0; ip daddr 10.9.1.11 drop; }; }")
-	took := b.WaitFor("the close of that server's terminals", markDownLimit, func() bool { return len(terminals.Result().Lost) == 5 })
+	took := b.WaitFor("the close of that server's terminals", closeTime, func() bool { return len(terminals.Result().Lost) == 5 })
 	b.client.StartTerminals(bankATM, lab.TerminalOptions{Held: 5}).Stop()
 	result := terminals.Stop()
 	b.t.Logf("closed after %s: %s", took, result)

@@ -10,6 +10,7 @@ import (
 	"rhid/internal/api/control"
 	"rhid/internal/failover/timing"
 	"rhid/internal/test/lab"
+	"rhid/services"
 )
 
 const (
@@ -165,16 +166,30 @@ func TestStandbyProbesLeaveTheHostAlone(t *testing.T) {
 	p.waitReadiness(control.StandbyUntested, "off")
 }
 
+// The node takes the service back by itself after one step-down. After a second, flap damping keeps it a standby.
 func TestOpenedFirewallEndsStepDown(t *testing.T) {
 	t.Parallel()
 	p := prepare(t, "", "").withStandbyProbes().start()
-	for range 2 {
+	closeAndReopenPort := func() {
 		p.waitReadiness(control.StandbyReady, "")
 		shell(p.lb1, closePort)
 		p.waitServed("client", service4, p.lb2)
 		p.waitReadiness(control.StandbyBlocked, "host-firewall")
 		shell(p.lb1, reopenPort)
-		p.waitServed("client", service4, p.lb1)
-		p.waitHealthy(p.lb1)
 	}
+
+	closeAndReopenPort()
+	p.waitServed("client", service4, p.lb1)
+	p.waitHealthy(p.lb1)
+
+	closeAndReopenPort()
+	p.WaitFor("lb1 as a damped standby", patience, func() bool {
+		time.Sleep(200 * time.Millisecond)
+		return p.MustStatus(p.lb1).Services[0].Reason.Code == services.CodeDamped
+	})
+	p.waitReadiness(control.StandbyReady, "")
+	p.waitServed("client", service4, p.lb2)
+	p.lb1.Rhid("failback")
+	p.waitServed("client", service4, p.lb1)
+	p.waitHealthy(p.lb1)
 }
