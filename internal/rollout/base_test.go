@@ -1,6 +1,7 @@
 package rollout
 
 import (
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -67,6 +68,27 @@ func TestMarkIsReplacedByABase(t *testing.T) {
 	if again := readText(t, p.fetch(p.a, 0)); strings.Contains(again, "# Fetched") || !strings.Contains(again, "alice3 bob1") {
 		t.Errorf("the next fetch returns\n%s", again)
 	}
+}
+
+// The operator's directory also has the base of the pushed files, whose revisions have numbers of their own.
+func TestBaseOfAPushSaysNothingAboutTheConfiguration(t *testing.T) {
+	p := startPair(t)
+	own := t.TempDir() + "/rhid.yaml"
+	write(t, own, readText(t, p.a.file()))
+	edit(t, own, "alice0", "alice1")
+	must(t, p.rollOut(Rollout{File: own}))
+	must(t, savePushBase(filepath.Dir(own), Revision{Number: 1, Hash: "of the pushed files"}))
+	edit(t, own, "alice1", "alice2")
+	must(t, p.rollOut(Rollout{File: own}))
+
+	fetched := p.fetch(p.a, 0)
+	copied := filepath.Dir(fetched) + "/copy.yaml"
+	write(t, copied, readText(t, fetched))
+	must(t, savePushBase(filepath.Dir(fetched), Revision{Number: 99, Hash: "of the pushed files"}))
+	edit(t, own, "bob0", "bob1")
+	must(t, p.rollOut(Rollout{File: own}))
+	edit(t, copied, "alice2", "alice3")
+	wantError(t, p.rollOut(Rollout{File: copied}), "since "+copied+" was fetched as rhid.yaml")
 }
 
 func TestFetchKeepsTheLinesAroundAMark(t *testing.T) {

@@ -20,7 +20,7 @@ func (r *Rollout) findBaseOfOriginal() (latest *base, source baseSource) {
 	entries, _ := os.ReadDir(dir) //nolint:errcheck // a directory that cannot be listed offers no base
 	for _, entry := range entries {
 		original, isBase := strings.CutSuffix(filepath.Join(dir, entry.Name()), baseSuffix)
-		if !isBase {
+		if !isBase || filepath.Base(original) == pushBaseName { // That base counts pushes, and not revisions of the configuration.
 			continue
 		}
 		b, _ := readBase(original) //nolint:errcheck // another program's file may have this suffix
