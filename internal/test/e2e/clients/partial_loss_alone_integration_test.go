@@ -95,7 +95,10 @@ func (l lossLab) step(name string, run func()) {
 	parent.Run(name, func(t *testing.T) {
 		l.t = t
 		run()
-		l.Await("no alarm", 2*patience, func(s control.Status) bool { return len(s.Alarms) == 0 })
+		isUnproven := func(s control.Service) bool { return s.Verified != control.ServiceVerified }
+		l.Await("no alarm, and answers to all service probes", 2*patience, func(s control.Status) bool {
+			return len(s.Alarms) == 0 && !slices.ContainsFunc(s.Services, isUnproven)
+		})
 		l.Node("lb-sh-1").Rhid("failback", "--wait", "60s")
 		time.Sleep(aftermath)
 	})
