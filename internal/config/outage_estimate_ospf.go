@@ -21,9 +21,10 @@ const (
 // ospfd calculates external routes a second after the shortest paths, and BIRD calculates all routes once a second.
 const externalRouteDelay = time.Second
 
-// secondLSADelay is how much later routers may learn of the second host that a LAN has lost. They accept a new version
-// of an LSA only once a second.
-const secondLSADelay = 1100 * time.Millisecond
+// secondLSADelay is how much later routers may learn of the second host that a LAN has lost. They drop a version of the LAN's
+// LSA that follows another within a second, and the designated router retransmits it. With the printed texts, BIRD does that
+// after 2 s, and FRR after 1 to 2 s.
+const secondLSADelay = 2 * time.Second
 
 // losesSitePeerToo reports whether the failures take another host of a node's site.
 func (c *Config) losesSitePeerToo(failures []string, node string) bool {
@@ -45,7 +46,7 @@ func (c *Config) addSecondLSA(s *Service, outage *services.Outage) {
 	}
 	outage.DetectionMS += secondLSADelay.Milliseconds()
 	outage.TotalMS += secondLSADelay.Milliseconds()
-	outage.DetectedBy += ", and by OSPF a second later for a LAN's second host"
+	outage.DetectedBy += ", and by OSPF up to 2 s later for a LAN's second host"
 }
 
 // DisplacesOverOSPF reports whether node to should announce a takeover cost, which is better than that of rank 0, when

@@ -61,7 +61,7 @@ func TestRecoveryAfterSilentOSPFHost(t *testing.T) {
 
 func TestRecoveryAfterTwoSilentOSPFHostsOfOneLAN(t *testing.T) {
 	cfg := mustParse(t, ospfText("", "ospf: {dead_interval: 40s, bfd: {interval: 300ms}}", ""))
-	for failures, want := range map[string]int64{"node:a1": 2400, "node:a1 node:b1": 2400, "node:a1 node:a2": 3500, "site:a": 3500} {
+	for failures, want := range map[string]int64{"node:a1": 2400, "node:a1 node:b1": 2400, "node:a1 node:a2": 4400, "site:a": 4400} {
 		outlook := services.Outlook{
 			Fail: strings.Fields(failures), Services: []services.Effect{{Service: "atm", Before: []string{"a1"}, After: []string{"b1"}}},
 		}
