@@ -77,11 +77,15 @@ func TestLossThatMovesNothing(t *testing.T) {
 	l.step("a rate limit that starves the probes", func() { // They are then lost for seconds, and only the clients vouch for a port.
 		l.expectNothing(control.StateUnverified, func() func() { return filter("input", probeSYNs+"limit rate over 5/second drop", l.Hosts...) })
 	})
+	// Only that standby's probes test esign in Beijing. If it loses them, esign is unverified until it has found its own link at fault.
 	l.step("a standby's bond is half dead", func() {
-		l.expectNothing(control.StateUp, func() func() {
+		l.expectNothing(control.StateUnverified, func() func() {
 			repair := l.DropOnLink("lb-bj-2:eth1", halfOfFlows)
 			return func() {
 				l.expectAlarm(control.AlarmStandbyBlocked, "lb-bj-2", alarm.CauseLossyLink)
+				if slices.ContainsFunc(l.Status(l.Node("lb-sh-1")).Services, func(s control.Service) bool { return s.State != control.StateUp }) {
+					l.t.Errorf("want every service up, now that the link is known to be at fault:\n%s", l.statusText())
+				}
 				repair()
 			}
 		})
@@ -95,10 +99,7 @@ func (l lossLab) step(name string, run func()) {
 	parent.Run(name, func(t *testing.T) {
 		l.t = t
 		run()
-		isUnproven := func(s control.Service) bool { return s.Verified != control.ServiceVerified }
-		l.Await("no alarm, and answers to all service probes", 2*patience, func(s control.Status) bool {
-			return len(s.Alarms) == 0 && !slices.ContainsFunc(s.Services, isUnproven)
-		})
+		l.Await("no alarm", 2*patience, func(s control.Status) bool { return len(s.Alarms) == 0 })
 		l.Node("lb-sh-1").Rhid("failback", "--wait", "60s")
 		time.Sleep(aftermath)
 	})
