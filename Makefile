@@ -46,7 +46,7 @@ VULN = $(GO) tool -modfile=tools/vuln/go.mod govulncheck
 packages_with = $(shell grep -rlE --include='$(2)' --exclude-dir=.git '$(1)' . 2>/dev/null | xargs -r -n1 dirname | sort -u)
 
 # Each part of test-all is a target, and a job of the nightly workflow.
-LAB_PARTS = labs-routing labs-clients labs-package labs-alone-routing labs-alone-clients labs-week
+LAB_PARTS = labs-routing labs-clients labs-package labs-alone-routing labs-alone-clients labs-alone-others labs-week
 PARTS     = unit slow race matrix compat $(LAB_PARTS)
 
 .PHONY: test test-all test-parts test-release unit slow race matrix matrix-compare seeds mutate smoke core-labs integration $(LAB_PARTS)
@@ -122,8 +122,9 @@ integration: check-root ## all tests with real routers and servers: the parts la
 labs-routing: ## side by side: BGP, OSPF and the kernel's routes (needs root)
 labs-clients: ## side by side: clients, hosts, health checks and DNS (needs root)
 labs-package: ## side by side: the package, and the manual's pages as printed (needs root)
-labs-alone-routing: ## one at a time: tight bounds of BGP, BFD and OSPF (needs root)
-labs-alone-clients: ## one at a time: the other tight bounds, and whatever loads the machine (needs root)
+labs-alone-routing: ## one at a time: tight bounds of BGP, BFD, OSPF, planned moves and failing routers (needs root)
+labs-alone-clients: ## one at a time: tight bounds of failing clients and servers (needs root)
+labs-alone-others: ## one at a time: the other tight bounds, and whatever loads the machine (needs root)
 labs-week: ## a week of the reference deployment (needs root)
 labs-release: ## older releases, MySQL 8 (RHID_MYSQLD, or through micromamba), signing (needs root)
 $(LAB_PARTS) labs-release: labs-%: build check-root

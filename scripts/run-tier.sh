@@ -5,7 +5,7 @@
 #   routing, clients, package
 #                *_integration_test.go without one of the suffixes below, two labs for each core.
 #                The three divide the packages, so that none takes too long.
-#   alone-routing, alone-clients
+#   alone-routing, alone-clients, alone-others
 #                *_alone_integration_test.go, one test at a time: tight bounds, and whatever loads the machine
 #   week         *_week_integration_test.go: the reference deployment's week, with nothing beside it
 #   compat       *_compat_integration_test.go: this tree beside the latest release
@@ -24,6 +24,8 @@ all=$(find . -name '*_integration_test.go' -not -path './bin/*' | sort)
 of() { grep -E "_($1)_integration_test\.go\$" <<<"$all" || true; }
 side_by_side() { grep -vE '_(alone|week|compat|release|measure)_integration_test\.go$' <<<"$all"; }
 routing_packages='^\./(announce|internal/test/(lab|e2e/(announcing|bfd|bgp|migration|ospf|routed|routertext|wan)))/'
+alone_routing_packages=$routing_packages'|^\./internal/test/e2e/(planned|routers)/'
+alone_clients_packages='^\./internal/(clientwatch|test/e2e/clients)/'
 # The tests of these install the package.
 installing_packages='^\./(packaging|internal/test/e2e/(deployment|manual|proxy|rollout))(/|$)'
 names() { xargs -r grep -ohE '^func Test[A-Z][A-Za-z0-9_]*\(t ' | sed -E 's/^func (.*)\(t /\1/' | sort -u; }
@@ -48,8 +50,9 @@ smoke | core)
 routing) select_files "$(side_by_side | grep -E "$routing_packages")" ;;
 package) select_files "$(side_by_side | grep -E "$installing_packages")" ;;
 clients) select_files "$(side_by_side | grep -vE "$routing_packages|$installing_packages")" ;;
-alone-routing) select_files "$(of alone | grep -E "$routing_packages")" ;;
-alone-clients) select_files "$(of alone | grep -vE "$routing_packages")" ;;
+alone-routing) select_files "$(of alone | grep -E "$alone_routing_packages")" ;;
+alone-clients) select_files "$(of alone | grep -E "$alone_clients_packages")" ;;
+alone-others) select_files "$(of alone | grep -vE "$alone_routing_packages|$alone_clients_packages")" ;;
 week | compat | release) select_files "$(of "$tier")" ;;
 measure)
 	export RHID_RUNS=${RHID_RUNS:-10}
