@@ -22,6 +22,7 @@ type proxyServers struct {
 	areLost       bool      // the health check finds no server
 	areMissing    bool      // the fitness is Out for lack of servers
 	changedAt     time.Time // since when a change of areMissing has been delayed; zero if no change waits
+	returnedAt    time.Time // when areLost last ended
 	failingSince  time.Time // since when the proxy's checks of its last servers have failed; zero otherwise
 	unsteadySince time.Time // since when the proxy has kept losing its active servers; zero otherwise
 
@@ -49,10 +50,12 @@ type proxyServers struct {
 func (s *service) awaitsOtherProxies(result health.Result) bool {
 	servers := &s.servers
 	node := s.view.Node // The service's own clock stands still between evaluations.
+	if servers.areLost && !result.LacksServers {
+		servers.returnedAt = node.Now
+	}
 	servers.areLost = result.LacksServers
 	node.TrackSince(&servers.failingSince, result.LacksServers || s.health.ServersFailing())
-	isAlive := func(peer *cluster.NodeView) bool { return peer.Liveness == cluster.Alive }
-	isStandby := !s.act.Announcing() && slices.ContainsFunc(s.view.Announcers(), isAlive)
+	isStandby := s.standsByLivePeer()
 	s.trackLossWithRouters()
 	isNew := result.LacksServers && !servers.areMissing
 	awaitsRouters := isNew && s.mayHaveLostServersWithRouters() && s.view.Within(servers.failingSince, s.routersTime()+timing.ServerSpread)
@@ -69,6 +72,12 @@ func (s *service) awaitsOtherProxies(result health.Result) bool {
 	servers.changedAt = time.Time{}
 	servers.areMissing = result.LacksServers
 	return false
+}
+
+// standsByLivePeer reports whether a live peer announces the service, and this node does not.
+func (s *service) standsByLivePeer() bool {
+	isAlive := func(peer *cluster.NodeView) bool { return peer.Liveness == cluster.Alive }
+	return !s.act.Announcing() && slices.ContainsFunc(s.view.Announcers(), isAlive)
 }
 
 // routersTime is how long a fault of the LAN's routers may last before another site takes over.
@@ -103,13 +112,15 @@ func (s *service) suspectsRouters() bool {
 // doubtServers decides whether a standby may take over while the last servers of its proxy fail their checks.
 //
 // From the first failed check until the failure counts, the standby is Out if no fit node announces in its election. Otherwise it is Trial,
-// which raises no alarm. No hold-down follows if the servers pass their next check.
+// which raises no alarm. No hold-down follows if the servers pass their next check. If the proxy had marked them down, the doubt lasts for
+// StandbyServerSpread (1.3 s) after their return, in which the proxy of a live announcer finds them too.
 //
 // Without this rule, a site's dead servers would take the service from a1 to a2, whose proxy is still counting, and only then to b1.
 //
-// Script: standbys-notice-servers-late.
+// Scripts: standbys-notice-servers-late, standby-notices-return-first.
 func (s *service) doubtServers(state *services.State) {
-	if s.act.Announcing() || !(s.health.ServersFailing() || s.servers.areLost) {
+	haveJustReturned := s.standsByLivePeer() && s.view.Within(s.servers.returnedAt, timing.StandbyServerSpread)
+	if s.act.Announcing() || !(s.health.ServersFailing() || s.servers.areLost || haveJustReturned) {
 		return
 	}
 	const why = "its proxy's servers have begun to fail their checks"
