@@ -76,8 +76,12 @@ func (s *Service) wasLineGap(vip netip.Prefix) bool {
 		if !s.view.Node.IsRemote(node) {
 			return false
 		}
-		isTooBrief := s.view.Now.Sub(path.LostAt) < timing.LossConfirm && s.view.Now.Sub(s.facts.Peer(node).ExportedSince) > s.stallTime()
-		return (isTooBrief && s.hasSitePeer(node)) || s.net.Lines[s.view.Node.SiteOf(node)].WasSilentAfter(path.LostAt)
+		line := s.net.Lines[s.view.Node.SiteOf(node)]
+		// The route of a node that is heard again after the previous gap only seems to be new.
+		recently := s.view.Now.Add(-s.stallTime())
+		isRouteNew := !s.facts.Peer(node).ExportedSince.Before(recently) && !line.WasSilentAfter(recently)
+		isTooBrief := s.view.Now.Sub(path.LostAt) < timing.LossConfirm && !isRouteNew
+		return (isTooBrief && s.hasSitePeer(node)) || line.WasSilentAfter(path.LostAt)
 	})
 }
 
