@@ -72,14 +72,16 @@ func TestLossThatMovesNothing(t *testing.T) {
 			return filter("input", probeSYNs+"meter each { ip saddr . tcp dport limit rate over 3/second } drop", l.Hosts...)
 		},
 	} {
-		l.step(name, func() { l.expectNothing(control.StateUp, begin) })
+		l.step(name, func() { l.expectNothing(nil, begin) })
 	}
 	l.step("a rate limit that starves the probes", func() { // They are then lost for seconds, and only the clients vouch for a port.
-		l.expectNothing(control.StateUnverified, func() func() { return filter("input", probeSYNs+"limit rate over 5/second drop", l.Hosts...) })
+		l.expectNothing([]string{"atm", "pos", "counter", "esign"}, func() func() {
+			return filter("input", probeSYNs+"limit rate over 5/second drop", l.Hosts...)
+		})
 	})
 	// Only that standby's probes test esign in Beijing. If it loses them, esign is unverified until it has found its own link at fault.
 	l.step("a standby's bond is half dead", func() {
-		l.expectNothing(control.StateUnverified, func() func() {
+		l.expectNothing([]string{"esign"}, func() func() {
 			repair := l.DropOnLink("lb-bj-2:eth1", halfOfFlows)
 			return func() {
 				l.expectAlarm(control.AlarmStandbyBlocked, "lb-bj-2", alarm.CauseLossyLink)
@@ -170,8 +172,8 @@ func (l lossLab) halveWAN() {
 }
 
 // expectNothing keeps a disturbance up for a while. Every service must stay at its nodes without a critical alarm,
-// and be up or in the state worst.
-func (l lossLab) expectNothing(worst control.ServiceState, begin func() (end func())) {
+// and be up. Only the named services may also be unverified.
+func (l lossLab) expectNothing(mayBeUnverified []string, begin func() (end func())) {
 	const watchTime = 20 * time.Second
 	describe := func(s control.Status) (text string) {
 		for _, service := range s.Services {
@@ -205,7 +207,10 @@ func (l lossLab) expectNothing(worst control.ServiceState, begin func() (end fun
 			warnings[a.Code] = true
 			pages = pages || control.Severity(a.Code) == control.Critical
 		}
-		got := strings.ReplaceAll(describe(status), " is "+string(worst)+" ", " is up ")
+		got := describe(status)
+		for _, name := range mayBeUnverified {
+			got = strings.Replace(got, name+" is "+string(control.StateUnverified)+" ", name+" is up ", 1)
+		}
 		if pages || got != want || strings.Count(got, " is up ") != len(status.Services) {
 			l.t.Fatalf("got %s\nwant %s\n%s", got, want, l.statusText())
 		}
