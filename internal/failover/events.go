@@ -162,6 +162,7 @@ func (ev ProbesChanged) apply(e *Engine) {
 			e.markVIP(target.VIP)
 		}
 	}
+	e.network.TrackLines()
 }
 
 // ForwardingObserved carries the state of this host's tunnel and forwarding rules, which `keep_connections` uses to keep connections alive

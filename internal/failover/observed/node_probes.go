@@ -86,7 +86,6 @@ func (n *Network) ApplyPeerProbe(target pathprobe.Target, result pathprobe.Resul
 	if linkWasDown && !n.OwnLinkDown() {
 		n.repairs.Link++
 	}
-	n.TrackLines()
 }
 
 // ProbesOf returns the results for a node, which may be this one.
