@@ -111,6 +111,10 @@ func (s *service) askClients(watching bool) (e search.Evidence) {
 
 	// 4. Confirm or override the fault that the probes suggest.
 	s.weighFault(&e, own, missingPorts, backup)
+	if disturbed && !e.Fault.Arrived && s.evidence.OwnRouteMayBeLate() {
+		e.Fault = search.Fault{}
+		e.Unreached = ""
+	}
 	e.Connections = c.decision.Connections
 	// While only some flows fail, a probe can pass by chance, so a probe that passes does not show a repair.
 	if s.evidence.FailsSomeFlows() || s.evidence.ConntrackIsFull() {

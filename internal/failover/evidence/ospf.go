@@ -66,6 +66,18 @@ func (s *Service) isInOtherArea(peer string) bool {
 	return !s.usesBGP() && !own.IsUnspecified() && own != areaOf(peer)
 }
 
+// OwnRouteMayBeLate decides how long a node that has its OSPF neighbours back is not blamed for packets that do not arrive.
+//
+// A router uses this node's routes only when the LSAs of both ends describe the new adjacency. Those LSAs may be delayed or dropped, so for
+// DroppedLSA (10 s) only a fault that strikes packets which have arrived counts against this node.
+//
+// Without this rule, the nodes of a site that returns would step down one after the other, just before their routes begin to work.
+//
+// Scripts: adjacency-returns-before-routes, adjacency-returns-beside-fault.
+func (s *Service) OwnRouteMayBeLate() bool {
+	return s.view.Via(model.ViaKernel) && !s.usesBGP() && s.view.Within(s.reconnectedAt, timing.DroppedLSA)
+}
+
 // lsaDueAt decides when a successor's LSA must have been flooded at the latest.
 //
 // Two things can delay the LSA, and the later time counts. First, another node of the successor's site may have withdrawn before the

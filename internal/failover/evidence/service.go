@@ -49,6 +49,7 @@ type Service struct {
 
 	sitePeerSuspectsSince time.Time // since when a peer in this site reports a loss
 	disconnectedAt        time.Time // when Own.Disconnected was last true
+	reconnectedAt         time.Time // when Own.Disconnected became false again; zero while it is true, and if it never was
 
 	terminalsFellSilent bool // Own.FellSilent, as of the last Update
 	hasBeenBackup       bool
@@ -170,6 +171,7 @@ func (s *Service) Update(own *Own) Summary {
 	if own.Disconnected {
 		s.disconnectedAt = s.view.Now
 	}
+	s.view.TrackSince(&s.reconnectedAt, !own.Disconnected && !s.disconnectedAt.IsZero())
 	j.judgePeerRoutes() // step 1
 
 	s.terminalsFellSilent = own.FellSilent
