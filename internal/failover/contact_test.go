@@ -108,6 +108,50 @@ func TestLossThatOutlastsAReturnIsJournaled(t *testing.T) {
 	r.equal("journaled afterwards", isJournaled(), true)
 }
 
+// Another site may serve the clients until the routers use the routes of a new OSPF adjacency, so that time is no outage.
+func TestLossIsNotJournaledWhileAnAdjacencyIsNew(t *testing.T) {
+	r := restingRig(t, threeNodes(atm("self, far", "via: [kernel]", "scope: site")), Options{PathProbes: true})
+	r.send(peerAnswers(), probesReach("self"), r.becomes("far", cluster.Dead), RoutingDaemonsObserved{{IPv4: true, Reason: "no neighbour"}})
+	r.send(RoutingDaemonsObserved{})
+	r.send(probesLost())
+	isJournaled := func() bool {
+		return slices.ContainsFunc(r.journal, func(line string) bool { return strings.Contains(line, control.ProbesLost) })
+	}
+	r.wait(timing.DroppedLSA - margin)
+	r.equal("journaled during the return", isJournaled(), false)
+	r.wait(margin)
+	r.equal("journaled afterwards", isJournaled(), true)
+}
+
+func TestFaultOfTheOwnLinkIsNoGapOfTheLine(t *testing.T) {
+	uplink := func(node string, passes bool) Event {
+		result := pathprobe.Result{Lost: true}
+		if passes {
+			result = pathprobe.Result{Nodes: []string{node}}
+		}
+		return ProbesChanged{{Kind: pathprobe.ToUplink, Node: node}: result}
+	}
+	tests := map[string]struct {
+		events []Event
+		gaps   int
+	}{
+		"the line":                   {[]Event{uplink("far", false), uplink("far", true)}, 1},
+		"the own link, noticed last": {[]Event{uplink("far", false), uplink("self", false), uplink("far", true), uplink("self", true)}, 0},
+		"the own link, back first":   {[]Event{uplink("self", false), uplink("far", false), uplink("self", true), uplink("far", true)}, 0},
+	}
+	for name, tt := range tests {
+		t.Run(name, func(t *testing.T) {
+			r := activeRig(t)
+			r.send(uplink("self", true), uplink("far", true))
+			for _, event := range tt.events {
+				r.wait(100 * time.Millisecond)
+				r.send(event)
+			}
+			r.equal("gaps", r.network.Lines["b"].Gaps, tt.gaps)
+		})
+	}
+}
+
 // The active node does not step down while its client watch has no sample. An unheard standby need not wait for that.
 func TestUnheardStandbyLearnsThatALossHasLasted(t *testing.T) {
 	r := restingRig(t, threeNodes(atm("self, peer")), Options{PathProbes: true, ClientWatch: true})

@@ -66,9 +66,13 @@ func (s *service) mayBeServedUnheard(network *observed.Network) bool {
 // may be serving the clients. This node's own probes pass only after this node has waited for gossip and announced, and its route has
 // spread.
 func (s *service) returnsUnheard() bool {
+	if !s.view.HasUnheardNode() {
+		return false
+	}
 	absence := &s.contact.absence
 	isBack := absence.catchingUp() && !absence.ongoing
-	return isBack && s.view.HasUnheardNode() && s.view.Within(absence.endedAt, timing.Rejoin+s.view.Node.Config().Cluster.LossTime)
+	isJustBack := isBack && s.view.Within(absence.endedAt, timing.Rejoin+s.view.Node.Config().Cluster.LossTime)
+	return isJustBack || s.evidence.OwnRouteMayBeLate()
 }
 
 // silence is the latest period in which this node's own link or router did not answer.

@@ -37,7 +37,7 @@ func (n *Network) TrackLines() {
 		switch {
 		case isSilent && now.Sub(line.ReturnedAt) >= timing.GapMemory:
 			line = Line{FirstAt: now}
-		case !isSilent && now.Sub(line.SilentSince) < 2*n.node.Config().Cluster.LossTime && n.hasHeardOwnSite(line.SilentSince):
+		case !isSilent && now.Sub(line.SilentSince) < 2*n.node.Config().Cluster.LossTime && n.hasOwnSideWorked(line.SilentSince):
 			line.Gaps++
 		}
 		if !isSilent {
@@ -70,8 +70,12 @@ func (n *Network) isSiteSilent(site string) bool {
 	return n.LinkFailedAt.IsZero() && (silent > 1 || (silent == 1 && !routerAnswers))
 }
 
-// hasHeardOwnSite reports whether no site peer has gone silent or returned since about a time. Otherwise the fault may be this node's.
-func (n *Network) hasHeardOwnSite(since time.Time) bool {
+// hasOwnSideWorked reports whether this node's link has worked since a time, and no site peer has gone silent or returned since about then.
+// Otherwise the fault may be this node's.
+func (n *Network) hasOwnSideWorked(since time.Time) bool {
+	if !n.LinkFailedAt.IsZero() || !n.ProbesOf(n.node.Self()).UplinkRecoveredAt.Before(since) {
+		return false
+	}
 	for peer := range n.node.Peers {
 		if !n.node.IsRemote(peer.Name) && since.Sub(peer.Since) < timing.LossNoticed {
 			return false
