@@ -158,6 +158,7 @@ func TestBacklogOfFullHAProxy(t *testing.T) {
 				p.await(p.http, true, test.health)
 				p.await(p.socket, true, "degraded: frontend echo is full: 8 connections, maxconn is 8; backend is UP...")
 
+				time.Sleep(shortLimit) // The kernel's coarse clock must show that the terminals fell quiet before the other clients came.
 				waiting := p.connect(proxyMaxconn + 1)
 				time.Sleep(shortLimit)
 				const full = "degraded: the server at port 8001 is full: 9 waiting in the accept queue, backlog 8"
