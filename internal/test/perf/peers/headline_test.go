@@ -18,6 +18,9 @@ import (
 // headlineRuns is large because the moment of a fault between two health checks spreads each outage over a second.
 const headlineRuns = 30
 
+// slowestEvent separates a failover on an event from one by the health check, which needs at least 2 s.
+const slowestEvent = 1500 * time.Millisecond
+
 // keepalived runs with the interval of init's BFD, which tolerates the same pause of a host, and with a faster one.
 var headlineContenders = []settings{
 	{Name: "rhid, as `rhid init` writes it", Program: rhid, Pair: true, HAProxy: true, FromInit: true, BFD: 300 * time.Millisecond},
@@ -29,13 +32,16 @@ type headlineFault struct {
 	name   string
 	inject func(*failoverBench) (repair func())
 	every  time.Duration // between the client's connections
+	// isEvent means that the kernel tells each program of the fault. keepalived can start without getting those events, and its figure
+	// would then be that of its health check.
+	isEvent bool
 }
 
 var headlineFaults = []headlineFault{
-	{"HAProxy is killed", (*failoverBench).killProxy, time.Millisecond},
-	{"HAProxy hangs", (*failoverBench).freezeProxy, probeInterval},
-	{"the host goes silent", (*failoverBench).silenceHost, probeInterval},
-	{"the host's firewall drops the VIP", (*failoverBench).dropVIP, probeInterval},
+	{"HAProxy is killed", (*failoverBench).killProxy, time.Millisecond, true},
+	{"HAProxy hangs", (*failoverBench).freezeProxy, probeInterval, false},
+	{"the host goes silent", (*failoverBench).silenceHost, probeInterval, false},
+	{"the host's firewall drops the VIP", (*failoverBench).dropVIP, probeInterval, false},
 }
 
 // TestHeadline measures the README's table. Each cell has its own network, and all run at once, under the same load.
@@ -73,6 +79,9 @@ func repeatFault(t *testing.T, contender settings, fault headlineFault) (outages
 	b.connectEvery = fault.every
 	for len(outages) < headlineRuns && !slices.Contains(outages, math.Inf(1)) {
 		outages = append(outages, b.measureOutage(t, func() func() { return fault.inject(b) }))
+		if outage := outages[len(outages)-1]; fault.isEvent && outage > slowestEvent.Seconds() {
+			t.Fatalf("%s: %s took %.1f s, so it has missed the event, and the comparison would be unfair", fault.name, contender.Name, outage)
+		}
 		time.Sleep(settleTime) // A silent VRRP master never gave up its address, so nothing shows when the standby has yielded.
 	}
 	return outages
