@@ -109,7 +109,7 @@ func (s *service) askClients(watching bool) (e search.Evidence) {
 	awaitsSample := watching && len(suspected) > 0 && (c.mode != clientwatch.Packets || !c.watch.Sampled())
 	s.view.TrackSince(&c.unsampledSince, awaitsSample)
 
-	// 4. Confirm or override the fault that the probes suggest.
+	// 4. Confirm or override the fault that the probes suggest. While an OSPF adjacency is new, packets that do not arrive are no fault.
 	s.weighFault(&e, own, missingPorts, backup)
 	if disturbed && !e.Fault.Arrived && s.evidence.OwnRouteMayBeLate() {
 		e.Fault = search.Fault{}
