@@ -168,6 +168,10 @@ linters:
           deny:
             - {pkg: rhid/internal/daemon, desc: "web holds no state and knows no daemon; it asks through an interface of its own"}
             - {pkg: rhid/internal/config, desc: "web is told who may ask; internal/daemon reads that from the files"}
+        setup:
+          files: ["${config-path}/internal/setup/**"]
+          deny:
+            - {pkg: rhid/internal/cli, desc: "setup returns the text of files; flags, prompts and output belong to the commands"}
         daemon-is-on-top:
           files: ["!${config-path}/cmd/**", "!${config-path}/internal/cli/*.go", "!${config-path}/internal/daemon/**", "!${config-path}/internal/test/**", "!$test"]
           deny:

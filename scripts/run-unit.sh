@@ -14,7 +14,7 @@ shift
 
 # The race detector makes these up to ten times slower. They compute in one goroutine, test
 # a separate process, or repeat the same concurrent code in many scenes.
-without_race='^rhid/(cluster|services|packaging|internal/(config|failover|report|cli/routerconf|test/compat|test/doclinks|test/rulepage|test/sim)(/.*)?)$'
+without_race='^rhid/(cluster|services|packaging|internal/(config|failover|report|setup/routerconf|test/compat|test/doclinks|test/rulepage|test/sim)(/.*)?)$'
 # Of the last kind, these scenes run with it too.
 cluster_scenes='ColdStartSettlesAtOnce|DeathAndRestart|QuickRestart|Leave|NodeAddedAndRemoved|Partition|Stall|IntentIsEverywhere'
 cluster_scenes+='|RotateKey|Ask|ConcurrentRequestsAreLimited|GapInDeltasIsRepairedInOneRoundTrip|PublishNotifiesOnce|BusyPeerIsNotDeclaredDead'

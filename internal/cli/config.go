@@ -13,10 +13,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"rhid/internal/api/control"
-	"rhid/internal/cli/routerconf"
 	"rhid/internal/config"
 	"rhid/internal/config/model"
 	"rhid/internal/daemon"
+	"rhid/internal/setup/routerconf"
 	"rhid/internal/sys/textfile"
 )
 

@@ -7,10 +7,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"rhid/internal/cli/importer"
-	"rhid/internal/cli/routerconf"
-	"rhid/internal/cli/starter"
 	"rhid/internal/config"
+	"rhid/internal/setup/importer"
+	"rhid/internal/setup/routerconf"
+	"rhid/internal/setup/starter"
 )
 
 func newImportCmd() *cobra.Command {

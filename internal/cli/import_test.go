@@ -11,7 +11,7 @@ import (
 	"rhid/internal/config"
 )
 
-const importSample = "importer/testdata/keepalived/lb-1/keepalived.conf"
+const importSample = "../setup/importer/testdata/keepalived/lb-1/keepalived.conf"
 
 func runImport(args string) (stdout, stderr string, status int) {
 	var out, errs bytes.Buffer
@@ -20,7 +20,7 @@ func runImport(args string) (stdout, stderr string, status int) {
 }
 
 func TestImportPassesConfigCheck(t *testing.T) {
-	stdout, stderr, status := runImport("keepalived " + importSample + " importer/testdata/keepalived/lb-2/keepalived.conf " +
+	stdout, stderr, status := runImport("keepalived " + importSample + " ../setup/importer/testdata/keepalived/lb-2/keepalived.conf " +
 		"--node lb-1=10.1.0.11 --node lb-2=10.1.0.12 --router 10.1.0.1 --router-asn 65000 --asn 65010 --port 443")
 	if status != 0 || stderr != "" || !strings.Contains(stdout, "\n    ports: [443]\n") || !strings.Contains(stdout, "ports: [9100]") {
 		t.Fatalf("status %d\n%s%s", status, stderr, stdout)

@@ -12,8 +12,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"rhid/internal/cli/routerconf"
 	"rhid/internal/config"
+	"rhid/internal/setup/routerconf"
 )
 
 const (

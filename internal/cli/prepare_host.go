@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"rhid/internal/cli/hostprep"
+	"rhid/internal/setup/hostprep"
 )
 
 func newPrepareHostCmd() *cobra.Command {

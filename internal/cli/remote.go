@@ -13,10 +13,10 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
-	"rhid/internal/cli/shellwords"
-	"rhid/internal/cli/starter"
 	"rhid/internal/config"
 	"rhid/internal/rollout"
+	"rhid/internal/setup/starter"
+	"rhid/internal/sys/shellwords"
 	"rhid/internal/sys/textfile"
 )
 

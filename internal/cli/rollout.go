@@ -14,10 +14,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"rhid/internal/api/control"
-	"rhid/internal/cli/routerconf"
 	"rhid/internal/config"
 	"rhid/internal/daemon"
 	"rhid/internal/rollout"
+	"rhid/internal/setup/routerconf"
 )
 
 // The agent runs as root, so it keeps its state outside the directory that the daemon can write.

@@ -7,9 +7,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/spf13/cobra"
 
-	"rhid/internal/cli/routerconf"
 	"rhid/internal/config"
 	"rhid/internal/rollout"
+	"rhid/internal/setup/routerconf"
 )
 
 func TestRemovalsWithoutATerminal(t *testing.T) {

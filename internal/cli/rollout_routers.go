@@ -9,9 +9,9 @@ import (
 	"github.com/aymanbagabas/go-udiff"
 	"github.com/spf13/cobra"
 
-	"rhid/internal/cli/routerconf"
 	"rhid/internal/config"
 	"rhid/internal/rollout"
+	"rhid/internal/setup/routerconf"
 )
 
 // routerChange is what a rollout means for the routers of one way of announcing.

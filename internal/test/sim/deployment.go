@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"rhid/internal/cli/starter"
+	"rhid/internal/setup/starter"
 )
 
 // deploymentConfiguration returns the file that `rhid init` writes for the production page's flags, with the keys of Service.

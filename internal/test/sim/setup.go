@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"rhid/internal/cli/starter"
+	"rhid/internal/setup/starter"
 	"rhid/internal/sys/prose"
 )
 

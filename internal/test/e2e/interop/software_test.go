@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"rhid/internal/cli/routerconf"
 	"rhid/internal/config"
+	"rhid/internal/setup/routerconf"
 	"rhid/internal/test/lab"
 )
 

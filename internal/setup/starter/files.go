@@ -20,8 +20,8 @@ import (
 	"time"
 
 	"rhid/cluster"
-	"rhid/internal/cli/routerconf"
 	"rhid/internal/config"
+	"rhid/internal/setup/routerconf"
 )
 
 // ConfigName is the configuration's file name.

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"rhid/internal/cli/routerconf"
 	"rhid/internal/config"
+	"rhid/internal/setup/routerconf"
 )
 
 // OSPF has the answers of a cluster that announces its VIPs through a routing daemon on each host.

@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 	"slices"
 
-	"rhid/internal/cli/routerconf"
 	"rhid/internal/config"
+	"rhid/internal/setup/routerconf"
 	"rhid/internal/sys/owned"
 )
 

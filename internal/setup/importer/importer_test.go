@@ -14,9 +14,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"rhid/internal/cli/shellwords"
-	"rhid/internal/cli/starter"
 	"rhid/internal/config"
+	"rhid/internal/setup/starter"
+	"rhid/internal/sys/shellwords"
 )
 
 var update = flag.Bool("update", false, "rewrite the expected output in testdata")

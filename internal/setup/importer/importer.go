@@ -13,7 +13,7 @@ import (
 	"slices"
 	"strings"
 
-	"rhid/internal/cli/starter"
+	"rhid/internal/setup/starter"
 )
 
 // The formats that Import reads.

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"rhid/internal/cli/starter"
+	"rhid/internal/setup/starter"
 	"rhid/internal/sys/prose"
 )
 

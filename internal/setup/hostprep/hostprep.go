@@ -10,7 +10,7 @@ import (
 	"strings"
 	"text/template"
 
-	"rhid/internal/cli/routerconf"
+	"rhid/internal/setup/routerconf"
 )
 
 //go:embed prepare-host.sh.tmpl

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"rhid/internal/cli/shellwords"
+	"rhid/internal/sys/shellwords"
 )
 
 // check is a health check of one host.

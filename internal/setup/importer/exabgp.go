@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"rhid/internal/cli/starter"
+	"rhid/internal/setup/starter"
 )
 
 const exabgpKeywords = "neighbor group inherit process processes api run static route router-id local-address local-as peer-as " +

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"rhid/internal/cli/shellwords"
+	"rhid/internal/sys/shellwords"
 )
 
 const anycastKeywords = "check_cmd check_interval check_timeout check_rise check_fail check_disabled on_disabled ip_prefix"

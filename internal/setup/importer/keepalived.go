@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"rhid/internal/cli/shellwords"
+	"rhid/internal/sys/shellwords"
 )
 
 const keepalivedKeywords = "vrrp_instance vrrp_sync_group group state priority nopreempt preempt preempt_delay virtual_ipaddress " +

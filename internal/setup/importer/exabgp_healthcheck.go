@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"rhid/internal/cli/shellwords"
+	"rhid/internal/sys/shellwords"
 )
 
 // Options of "exabgp healthcheck".

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"testing"
 
-	"rhid/internal/cli/shellwords"
 	"rhid/internal/config/strict"
+	"rhid/internal/sys/shellwords"
 )
 
 // leavesDirectory matches input that could make the import read files other than the fuzzer's own.
