@@ -8,8 +8,8 @@ type Group struct {
 	Sites []string // if the members are colocated, the sites that can host them, best first
 }
 
-// InGroup reports whether the service is a member of the named group.
-func (s Service) InGroup(name string) bool {
+// inGroup reports whether the service is a member of the named group.
+func (s Service) inGroup(name string) bool {
 	return slices.ContainsFunc(s.Groups, func(g Group) bool { return g.Name == name })
 }
 

@@ -86,11 +86,11 @@ type Reason struct {
 	Code     Code   `json:"code"`
 	Evidence string `json:"evidence"`
 	// Brief is the finding that has led to Code, without the background that Evidence adds, such as a passing health check
-	// or the active nodes. It is empty if Evidence has no background, or comes from a release before 0.8.0.
+	// or the active nodes. It is empty if Evidence has no background.
 	Brief string `json:"brief,omitempty"`
 }
 
-// Briefly returns the finding that has led to the code. The evidence of an older release is returned whole.
+// Briefly returns the finding that has led to the code. Evidence without background is returned whole.
 func (r Reason) Briefly() string { return cmp.Or(r.Brief, r.Evidence) }
 
 // and adds background to the evidence.

@@ -75,7 +75,7 @@ func TestRestartedProxyHandsOverToANodeThatWasBrieflyAway(t *testing.T) {
 		{"the active node loses its proxy", "a1=t a2=k+ b1=r", "a1", with(brieflyAway, lostProxy), returns},
 		{"the active node stops", "a1=t a2=l+ b1=r", "a1", with(brieflyAway), returns},
 		{"not after another fault of the active node", "a1=t a2=k+ b1=r", "a1", with(brieflyAway), staysAway},
-		{"not as older releases say it", "a1=t a2=k+ b1=r", "a1", with(restarted("a1"), lostProxy), staysAway},
+		{"not after a restart of the daemon alone", "a1=t a2=k+ b1=r", "a1", with(restarted("a1"), lostProxy), staysAway},
 	} {
 		t.Run(tt.name, tt.run)
 	}

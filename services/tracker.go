@@ -167,16 +167,6 @@ func (t *Tracker) EndHoldDown() {
 	}
 }
 
-// ExportFailed restores the rest of a hold-down that was skipped or ended early after a failure: the node did not become
-// active after all. A manual fail-back stays approved.
-//
-// Deprecated: Call [Tracker.RestartHoldDown] when the node may try again, so that every fail-back mode applies.
-func (t *Tracker) ExportFailed() {
-	if t.failed && t.rules.Failback != FailbackManual {
-		t.holdDownOver = false
-	}
-}
-
 // Withdrawn records that the node has no route, which makes an earlier EndHoldDown final.
 func (t *Tracker) Withdrawn() { t.resumable = false }
 

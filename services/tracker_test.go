@@ -328,28 +328,3 @@ func TestExcusedRouterLossIsNoFlap(t *testing.T) {
 		}
 	}
 }
-
-func TestFailedExportRestoresTheRestOfAHoldDown(t *testing.T) {
-	for name, tt := range map[string]struct {
-		mode    FailbackMode
-		before  Health
-		healthy time.Duration
-		want    Fitness
-	}{
-		"just recovered":   {FailbackAuto, HealthDown, time.Minute - time.Second, Trial},
-		"healthy for long": {FailbackAuto, HealthDown, time.Minute, Ready},
-		"just started":     {FailbackAuto, HealthUnknown, time.Second, Ready},
-		"manual":           {FailbackManual, HealthDown, time.Second, Ready},
-		"never":            {FailbackNever, HealthDown, time.Second, Ready},
-	} {
-		now := time.Unix(1e9, 0)
-		tracker := NewTracker(Rules{Failback: tt.mode, Delay: time.Minute})
-		tracker.Observe(tt.before, Reason{}, now)
-		tracker.Observe(HealthUp, Reason{}, now)
-		tracker.DecideHoldDown(false)
-		tracker.ExportFailed()
-		if state, _ := tracker.State(now.Add(tt.healthy)); state.Fitness != tt.want {
-			t.Errorf("%s: got %s, want %s", name, state.Fitness, tt.want)
-		}
-	}
-}

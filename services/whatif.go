@@ -27,7 +27,7 @@ func ParseFailure(text string, in Inputs) (Failure, error) {
 	case SubjectSite:
 		exists = f.Name != "" && slices.ContainsFunc(in.Nodes, func(n Node) bool { return n.Site == f.Name })
 	case SubjectGroup:
-		exists = slices.ContainsFunc(in.Services, func(s Service) bool { return s.InGroup(f.Name) })
+		exists = slices.ContainsFunc(in.Services, func(s Service) bool { return s.inGroup(f.Name) })
 		if exists && subject.OnNode && !hasNode(f.Node) {
 			return f, fmt.Errorf("%q: there is no node %q; write group:NAME or group:NAME@NODE", text, f.Node)
 		}
@@ -210,12 +210,12 @@ type Outlook struct {
 
 	Groups  []Placement `json:"groups,omitempty"`  // where the colocated groups would be
 	Changes []string    `json:"changes,omitempty"` // one sentence per local session, check or VIP that a reload changes
-	Changed []Change    `json:"changed,omitempty"` // Changes as fields, without Failing; nil in the answers of daemons before 0.8.0
+	Changed []Change    `json:"changed,omitempty"` // Changes as fields, without Failing
 
 	Removals []string `json:"removals,omitempty"` // what a reload takes from clients, such as "service web"
 
 	// Failing has one sentence for each service whose health check would fail on this node after a reload.
-	// It is nil if the checks were not tried, and in the answers of daemons before 0.6.0.
+	// It is nil if the checks were not tried.
 	Failing []string `json:"failing,omitzero"`
 
 	Names []NameEffect `json:"names,omitempty"` // filled in by callers that steer DNS names

@@ -6,7 +6,7 @@ import "slices"
 // or in their whole site if the group is colocated.
 func (in Inputs) failGroup(f Failure) {
 	for i, s := range in.Services {
-		if !s.InGroup(f.Name) {
+		if !s.inGroup(f.Name) {
 			continue
 		}
 		colocated := s.Colocation() != nil && s.Colocation().Name == f.Name
