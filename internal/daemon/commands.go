@@ -52,12 +52,6 @@ func (c *commands) Intend(ctx context.Context, i control.Intent) error {
 	if err != nil {
 		return err
 	}
-	if c.cluster != nil {
-		members := c.cluster.SparseView()
-		if err := override.RequireCapability(&members, i); err != nil {
-			return err
-		}
-	}
 	if err := c.inLoop(ctx, func(l *loop) error { return l.engine.CheckShift(i) }); err != nil {
 		return err
 	}

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"rhid/cluster"
 	"rhid/internal/failover/timing"
 	"rhid/services"
 )
@@ -72,9 +71,6 @@ func (s *service) trackMemberFaults(state *services.State) {
 		c.recoveredAt = s.view.Now
 	}
 	c.faulty = faulty
-	if !s.view.Node.LivePeersHave(cluster.CapabilityGroupWait) {
-		return // A peer with an older release ignores both fields, and would take over a service that this node keeps.
-	}
 	state.JustFailed = s.view.Within(c.failedAt, timing.FaultSpread)
 	failedRecently := s.view.Within(c.recoveredAt, s.view.Model.Rules.Delay) || state.Code == services.CodeDamped
 	state.Recovering = failedRecently && !faulty

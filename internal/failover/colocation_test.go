@@ -39,14 +39,6 @@ func TestGroupLeavesWithAFailedMemberAndReturnsAfterAHoldDown(t *testing.T) {
 	r.wantRoute("pos", bestRoute)
 }
 
-// An older peer takes the healthy member over at once, so this node must not keep it too.
-func TestHealthyMemberFollowsAtOnceBesideAnOlderPeer(t *testing.T) {
-	r := restingRig(t, colocated("self, far"), Options{})
-	r.send(r.changes("far", func(n *cluster.NodeView) { n.State.Capabilities = nil }))
-	r.send(r.checksAre("web", checks.Down))
-	r.equal("handover", r.published("pos").Handover, cluster.HandoverAwaitingSuccessor)
-}
-
 func TestFailbackCommandEndsTheWaitForARecoveredMember(t *testing.T) {
 	r := restingRig(t, colocated("self, far"), Options{})
 	r.send(r.checksAre("web", checks.Down))

@@ -181,7 +181,7 @@ type Stalled struct{ For time.Duration }
 
 func (ev Stalled) apply(e *Engine) {
 	stall := control.Event{Kind: "daemon", Subject: e.node.Self(), What: control.StoodStill, Onset: e.node.Now.Add(-ev.For)}
-	stall.Detail = ev.For.String() // Releases before 0.8.0 parse it.
+	stall.Detail = ev.For.String()
 	e.node.Record(slog.LevelInfo, stall)
 	for _, s := range e.local {
 		s.resumeAfterPause()

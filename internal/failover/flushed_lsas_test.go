@@ -16,7 +16,7 @@ func TestPeersWithdrawalKeepsLSAs(t *testing.T) {
 		self, peers, wantKept bool
 	}{
 		{"OSPF", atm("peer", "via: [kernel]"), true, true, true},
-		{"an older peer", atm("peer", "via: [kernel]"), true, false, false},
+		{"a peer that cannot keep them", atm("peer", "via: [kernel]"), true, false, false},
 		{"no read-back from FRR", atm("peer", "via: [kernel]"), false, true, false},
 		{"BGP", atm("peer"), true, true, false},
 		{"IPv6", ipv6, true, true, false},

@@ -108,7 +108,7 @@ func (s *service) published(phase Phase) cluster.ServiceState {
 	var counting bool
 	state.Forwarding, counting = s.retention.Published()
 	switch {
-	case s.handover.State.IsGuarded(): // in every release, `rhid drain --wait` waits while the field Left is set
+	case s.handover.State.IsGuarded(): // `rhid drain --wait` waits while the field Left is set
 		state.Left = "waiting for path probes to confirm the withdrawal"
 	case !state.Announcing && s.remainingRoute() == "" && counting:
 		state.Left = "counting its connections"

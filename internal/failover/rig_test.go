@@ -70,7 +70,7 @@ func coldRig(t *testing.T, text string, opts Options) *rig {
 	}
 	for _, n := range r.node.Model.Nodes {
 		state := &cluster.State{
-			Capabilities: append(cluster.Capabilities(), cluster.CapabilityPathProbes), Services: map[string]cluster.ServiceState{},
+			Capabilities: []string{cluster.CapabilityPathProbes}, Services: map[string]cluster.ServiceState{},
 		}
 		for _, s := range r.node.Model.Deciding(nil) {
 			if slices.Contains(s.Order, n.Name) {

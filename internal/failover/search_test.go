@@ -70,12 +70,6 @@ func TestHandoverIsPublishedUntilProbesReachTheSuccessor(t *testing.T) {
 	r.equal("active", activeRig(t).published("atm").HandsOver, false)
 }
 
-func TestOlderPeerIsNotToldOfAHandoverThatMayBeUndone(t *testing.T) {
-	r := handingOverRig(t)
-	r.send(r.changes("far", func(n *cluster.NodeView) { n.State.Capabilities = nil }))
-	r.equal("hands over", r.published("atm").HandsOver, false)
-}
-
 func TestMoveIsUndoneUntilThisNodeFails(t *testing.T) {
 	r := handingOverRig(t)
 	steppedDown := activeIn(2)

@@ -43,11 +43,10 @@ func (s *service) readinessInput() readiness.Input {
 	}
 }
 
-// updateBlocked runs before the election, so that a standby which has just been found blocked does not take over. While a peer runs an
-// older release, the finding is only a warning, because the nodes would otherwise disagree about who is elected.
+// updateBlocked runs before the election, so that a standby which has just been found blocked does not take over.
 func (s *service) updateBlocked() {
 	wasBlocked := s.blocked
-	s.blocked = s.readiness.Judge(&s.view, s.readinessInput()) && s.view.Node.LivePeersHave(cluster.CapabilityStandbyOrder)
+	s.blocked = s.readiness.Judge(&s.view, s.readinessInput())
 	if wasBlocked && !s.blocked {
 		s.view.Recheck() // An operator's fail-back may be waiting for this.
 	}

@@ -21,14 +21,10 @@ func TestActiveNodeGoesOnAfterAPause(t *testing.T) {
 	r.wantRoute("atm", bestRoute)
 }
 
-func TestPausedNodeYieldsToASuccessorOrAnOlderPeer(t *testing.T) {
+func TestPausedNodeYieldsToASuccessor(t *testing.T) {
 	r := activeRig(t)
 	r.send(Stalled{time.Minute}, r.says("peer", "atm", activeIn(2)))
 	r.wantCode("atm", services.CodeFailback)
-	r = activeRig(t)
-	r.send(r.changes("peer", func(n *cluster.NodeView) { n.State.Capabilities = nil }))
-	r.send(Stalled{time.Minute})
-	r.equal("paused in term", r.published("atm").PausedInTerm, uint64(0))
 }
 
 func TestSupersededNodeTakesALaterTerm(t *testing.T) {

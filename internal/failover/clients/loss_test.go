@@ -165,7 +165,7 @@ func TestFailuresWhileProbesAreLost(t *testing.T) {
 		"before the terminals reconnect": {loss: known, idle: true, phases: []phase{{length: 30 * second, every: second, event: dropped}}},
 		"other clients are served":       {in: successor, phases: []phase{fails(once, beside, working)}},
 		"many cannot return":             {loss: known, idle: true, phases: []phase{fails(2*once, dropped, counts{})}, within: lossTime},
-		"an older peer names no port":    {in: failedBefore(Standbys{}, nil), phases: []phase{monitor}},
+		"the peer names no port":         {in: failedBefore(Standbys{}, nil), phases: []phase{monitor}},
 		"another port had failed": {
 			in: failedBefore(Standbys{}, cluster.FailedPorts{otherPort}), phases: []phase{monitor}, within: lossTime,
 		},

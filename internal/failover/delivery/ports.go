@@ -380,8 +380,7 @@ func (w *Witness) watchVerdict(p port) cluster.ClientEvidence {
 }
 
 // serves reports whether the node has recently seen a client served at a port. The failover rules keep the result ClientsServed until a
-// client contradicts it, so that result counts only with recent connections. Nodes that run release 0.5.0 send only that result, and no
-// spot checks.
+// client contradicts it, so that result counts only with recent connections.
 func (w *Witness) serves(p port) bool {
 	if w.hasFailed() {
 		return false

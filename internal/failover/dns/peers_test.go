@@ -27,7 +27,7 @@ func TestOtherClientDataIsTracked(t *testing.T) {
 		{"they differ", "1", "2", cluster.Alive, map[string]time.Time{"peer": start}},
 		{"they still differ", "1", "3", cluster.Alive, map[string]time.Time{"peer": start}},
 		{"they agree", "3", "3", cluster.Alive, nil},
-		{"an older peer", "3", "", cluster.Alive, nil},
+		{"not loaded at the peer", "3", "", cluster.Alive, nil},
 		{"not loaded yet", "", "3", cluster.Alive, nil},
 		{"a dead peer", "1", "3", cluster.Dead, nil},
 	} {
@@ -46,7 +46,7 @@ func TestRestartNeedsPeersThatUnderstandIt(t *testing.T) {
 	state := &cluster.State{DNS: &cluster.DNSState{Restarting: map[string][]string{"self": {"web-a"}}}}
 	s.node.Cluster.Nodes[0].State = state
 	if s.vouchedFor("both") {
-		t.Error("an older peer would give other answers")
+		t.Error("a peer without a dns section would give other answers")
 	}
 	if state.Capabilities = []string{cluster.CapabilityDNSRestart}; !s.vouchedFor("both") || s.vouchedFor("web-a") {
 		t.Error("want only the service that had clients vouched for")

@@ -67,7 +67,7 @@ func (s *Steering) servicesWithoutClients(peer *cluster.NodeView) (names []strin
 }
 
 // vouchedFor reports whether a peer saw this node stop gracefully a moment ago, while this node was taking a service's clients. Every
-// live peer must support this, because an older release would give other DNS answers during the hold-down.
+// live peer must have a `dns` section, so that all nodes give the same DNS answers during the hold-down.
 func (s *Steering) vouchedFor(service string) bool {
 	for peer := range s.node.LivePeers {
 		if excepted, seen := reportOf(peer).Restarting[s.node.Self()]; seen && !slices.Contains(excepted, service) {

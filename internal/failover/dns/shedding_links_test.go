@@ -25,9 +25,8 @@ const tick, stepInterval, clientLag, hour = 2, 30, 20, 3600
 type linkCluster struct {
 	nodes    []*Steering
 	capacity []float64
-	released map[int]*share // the nodes that shed as 0.6.0 does, which is without a linkGuard
-	overload map[int]bool   // the nodes whose overload check fails
-	shares   [][]int        // by tick and site, beginning one lag before the start
+	overload map[int]bool // the nodes whose overload check fails
+	shares   [][]int      // by tick and site, beginning one lag before the start
 }
 
 func newLinkCluster(t *testing.T, more string, capacity ...float64) *linkCluster {
@@ -131,12 +130,6 @@ func (c *linkCluster) update(i int, used []float64) int {
 		health.Overload.State = checks.Down
 	}
 	own, _ := s.Update(health)
-	if old := c.released[i]; old != nil {
-		elsewhere := slices.Min(slices.Delete(slices.Clone(used), i, i+1))
-		old.advance(&s.clock, chooseDirection(loadAt(used[i]), loadAt(elsewhere)), s.node.Config().DNS.Shed)
-		own.NameShed = map[string]int{key: old.percent}
-		own.NextShed = nil
-	}
 	for _, peer := range c.nodes {
 		for j := range peer.node.Cluster.Nodes {
 			if n := &peer.node.Cluster.Nodes[j]; n.Name == self {
@@ -212,24 +205,6 @@ func TestSheddingFillsNoLinkForLongerThanOneStep(t *testing.T) {
 			}
 		}
 		t.Logf("jumps %t: at most %d s", jumps, worst)
-	}
-}
-
-func TestMixedClusterShedsNoWorseThanTheLastRelease(t *testing.T) {
-	var mixed, released int
-	for seed := range uint64(10) {
-		run := func(old map[int]*share) int {
-			capacity, demand := randomLinks(seed, true)
-			c := newLinkCluster(t, "", capacity...)
-			c.released = old
-			_, total := c.harm(hour/2, demand)
-			return total
-		}
-		mixed += run(map[int]*share{0: {}})
-		released += run(map[int]*share{0: {}, 1: {}, 2: {}})
-	}
-	if t.Logf("full links: %d s in mixed clusters, %d s with 0.6.0", mixed, released); mixed > released || released == 0 {
-		t.Error("a mixed cluster must do at most the harm of 0.6.0, which does some")
 	}
 }
 

@@ -83,7 +83,7 @@ func newRig(t *testing.T, text, self string) *rig {
 	}
 	node := &view.Node{Model: m, Cluster: cluster.View{Self: self, Certainty: cluster.Settled}}
 	for _, n := range m.Nodes {
-		state := &cluster.State{Services: map[string]cluster.ServiceState{}, Capabilities: []string{cluster.CapabilityDrills}}
+		state := &cluster.State{Services: map[string]cluster.ServiceState{}}
 		node.Cluster.Nodes = append(node.Cluster.Nodes,
 			cluster.NodeView{Node: cluster.Node{Name: n.Name, Site: n.Site}, Liveness: cluster.Alive, State: state})
 		if n.Name == self {

@@ -28,7 +28,7 @@ type spec struct {
 	Standby int                 `json:"standby,omitempty"` // see Record.Standby
 	Retry   bool                `json:"retry,omitempty"`   // see Record.Retry
 
-	// Successors has the nodes that are to announce each service during the drill. Releases before 0.8 do not send it.
+	// Successors has the nodes that are to announce each service during the drill.
 	Successors map[string]successors   `json:"successors,omitempty"`
 	Untested   []control.DrillUntested `json:"untested,omitempty"`
 

@@ -190,15 +190,11 @@ func (p *Planner) failures(subject services.Subject) ([]services.Failure, error)
 	return failures, override.Require(p.Node.Model, subject)
 }
 
-// requireCalmCluster refuses a drill unless this node is synchronised, every node supports drills, and there is no other
-// drill, no freeze and no outage.
+// requireCalmCluster refuses a drill unless this node is synchronised, and there is no other drill, no freeze and no outage.
 func (p *Planner) requireCalmCluster() error {
 	members := &p.Node.Cluster
 	if !p.Ready || !p.Node.Settled() || members.Refusal() != "" {
 		return override.Refuse("%s is not synchronised with the other nodes; see rhid status", p.Node.Self())
-	}
-	if old := members.NodesLacking(cluster.CapabilityDrills); old != nil {
-		return override.Refuse("the version of rhid on %s does not support drills; upgrade it first", strings.Join(old, ", "))
 	}
 	if p.Running != "" {
 		return override.Refuse("the drill of %s is in progress; wait for its report, or end it with rhid drill stop", p.Running)

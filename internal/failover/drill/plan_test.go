@@ -115,7 +115,6 @@ func TestStartNeedsACalmCluster(t *testing.T) {
 		"starting":              {func(p *Planner) { p.Ready = false }, "a1 is not synchronised"},
 		"settling":              {func(p *Planner) { p.Node.Cluster.Certainty = cluster.Settling }, "a1 is not synchronised"},
 		"rejected":              {func(p *Planner) { p.Node.Cluster.Rejection.Reason = "wrong key" }, "a1 is not synchronised"},
-		"an old peer":           {func(p *Planner) { p.Node.Peer("b1").State.Capabilities = nil }, "on b1 does not support drills"},
 		"another drill":         {func(p *Planner) { p.Running = "site:b" }, "the drill of site:b is in progress"},
 		"frozen":                {func(p *Planner) { p.Node.Overrides = []services.Intent{{Kind: services.Freeze}} }, "frozen"},
 		"a dead node":           {deadWith(), "node b2 is down"},

@@ -175,7 +175,7 @@ func TestSuccessors(t *testing.T) {
 		when("silent: it has just stopped", true, local, mute("a2")),
 		when("silent: one of two", true, local, elected("a3"), mute("a2")),
 		when("silent: long ago", false, local, mute("a2"), wait(timing.SlowestDetection)),
-		when("silent: an old version", false, local, oldVersion("a2"), mute("a2")),
+		when("silent: its path probes are off", false, local, withoutProbes("a2"), mute("a2")),
 	)
 	check(t, flag(func(s handover.Successors) bool { return s.Unroutable }),
 		when("unroutable: unknown", false, remote),

@@ -168,7 +168,7 @@ func (j judge) expectsRoute() bool {
 // path probes. That is shown by any peer that answers the probes of the peer's own address. If no peer answers, an announcer relies on the
 // probes that it sends to itself through the routers.
 //
-// Without this rule, a firewall or a peer with an older release would look like an outage, or the last node would not notice that its route
+// Without this rule, a firewall or a peer without path probes would look like an outage, or the last node would not notice that its route
 // is refused.
 //
 // Script: last-node-is-filtered.
@@ -220,7 +220,7 @@ func (j judge) routesSettled() bool {
 		state := peer.Service(j.view.Name)
 		route := j.facts.Peer(peer.Name)
 		takingOver := state.Tentative && j.view.Within(route.AnnouncingSince, j.lossTime()+timing.Rejoin)
-		// A peer with an older release never answers path probes. So lost probes mean nothing until that peer's withdrawal has had time to
+		// A peer whose path probes are off never answers them. So lost probes mean nothing until that peer's withdrawal has had time to
 		// spread.
 		leaving := !peer.State.Has(cluster.CapabilityPathProbes) && j.view.Within(route.WithdrawnAt, j.propagationTime())
 		if state.Handover == cluster.HandoverGuarded || takingOver || leaving {

@@ -110,7 +110,7 @@ func TestJudgementOfALoss(t *testing.T) {
 		when("a silent node may serve", path{Reflected: true}, local, announces("b1"), reflected("b1", 0), dies("b1"), blip),
 		when("a silent node's route is unknown", suspect, local, announces("a3"), dies("a3"), lost),
 		when("the announcer answers no probes", innocent, local, mute("a2"), outage),
-		when("… or is too old to", innocent, local, oldVersion("a2"), outage),
+		when("… or has its path probes off", innocent, local, withoutProbes("a2"), outage),
 		when("a standby answers none", suspect, local, mute("a3"), lost),
 		when("no peer does", innocent, active, reach("a1"), mute("a2"), mute("a3"), mute("b1"), mute("b2"), lost),
 		when("never answered", innocent, unanswered, outage),
@@ -181,7 +181,7 @@ func TestFilteredProbes(t *testing.T) {
 		when("nobody announces", false, local, onlyEcho, says("a2", noRoute)),
 		when("the announcer is silent", false, local, dies("a2"), onlyEcho),
 		when("… and replaced", true, local, dies("a2"), steady("a3"), onlyEcho),
-		when("it answers no path probes", false, local, oldVersion("a2"), onlyEcho),
+		when("it answers no path probes", false, local, withoutProbes("a2"), onlyEcho),
 		when("the route is new", false, announces("b1"), onlyEcho),
 		when("the filter is older", true, steady("b1"), onlyEcho, announces("a2")),
 	)
@@ -367,9 +367,9 @@ func TestOwnPathsFollowTheConfiguredOrder(t *testing.T) {
 	}, when("six VIPs", vips, with("vips: ["+vips+"]")))
 }
 
-// A release without path probes never answers them, so they are lost until its withdrawal has spread.
+// A peer without path probes never answers them, so they are lost until its withdrawal has spread.
 func TestLossAfterAnOldReleaseHasWithdrawn(t *testing.T) {
-	replaced := inTurn(oldVersion("a2"), announces("a2"), steady("a3"), says("a2", noRoute))
+	replaced := inTurn(withoutProbes("a2"), announces("a2"), steady("a3"), says("a2", noRoute))
 	check(t, func(w *world) bool { return judge{&w.Service, &w.own}.routesSettled() },
 		when("its route may remain", false, replaced),
 		when("its route has gone", true, replaced, wait(timing.BGPPropagation)),

@@ -78,14 +78,13 @@ func (s *Service) isAskingItsClients(peer *cluster.NodeView, vip netip.Prefix) b
 
 // willYield decides whether a displaced peer is told to give way when it is heard again.
 //
-// The peer is told to give way, with two exceptions: the peer reports in its routed answers that it can serve, or the peer runs a release
-// that does not understand the request.
+// The peer is told to give way, unless it reports in its routed answers that it can serve.
 //
 // Without this rule, a node that has kept its own site's clients would start a hold-down when gossip returns, and move those clients.
 //
 // Script: able-node-is-not-superseded.
 func (s *Service) willYield(peer *cluster.NodeView) bool {
-	return peer.State.Has(cluster.CapabilityServiceProbes) && !s.SaysAble(peer.Name)
+	return peer.State != nil && !s.SaysAble(peer.Name)
 }
 
 // hasDemotedRoute decides whether a silent peer has signalled through its route that it must be replaced.

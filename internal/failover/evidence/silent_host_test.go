@@ -38,6 +38,7 @@ func TestStaleRoute(t *testing.T) {
 	silent := func(node string, s stale) stale {
 		s.Node = node
 		s.Silent = true
+		s.Yields = true
 		s.Lifetime = lifetime
 		return s
 	}

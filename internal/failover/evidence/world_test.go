@@ -286,7 +286,7 @@ func becomes(node string, liveness cluster.Liveness) step {
 
 func dies(node string) step     { return becomes(node, cluster.Dead) }
 func unsynced(node string) step { return func(w *world) { w.node.Peer(node).Synced = false } }
-func oldVersion(node string) step {
+func withoutProbes(node string) step {
 	return func(w *world) { w.node.Peer(node).State.Capabilities = nil }
 }
 

@@ -44,7 +44,7 @@ func (s *Service) ApproveFailback() bool {
 // restarting, or is in its own hold-down. The wait ends when that node is ready or fails again, and at the latest after
 // failback.delay plus ReturnMargin (40 s).
 //
-// Peers see an ordinary hold-down, so the rule also holds beside older releases. The result reports whether the node waits.
+// Peers see an ordinary hold-down. The result reports whether the node waits.
 //
 // Without this rule, a spare that boots before its main node would take the service for a few seconds, and every
 // terminal would be reset twice.
@@ -146,8 +146,7 @@ func (s *Service) isReturning(c *services.Candidate) bool {
 // describeRestart decides whether a node in hold-down may get the service when the active node is drained, stops, or loses its proxy.
 //
 // The node may get the service during its first hold-down after a start, if that hold-down ends by itself and the node has had no fault. So
-// it may during the hold-down after a restart of its proxy. The election then prefers the node to the later standbys. That needs release
-// 0.7.0 on every running node, and 0.10.0 where a proxy is concerned.
+// it may during the hold-down after a restart of its proxy. The election then prefers the node to the later standbys.
 //
 // Without this rule, a rolling upgrade or a restart of each proxy would take the service through every node before it returns to the first.
 //
@@ -162,16 +161,15 @@ func (s *Service) describeRestart(state *services.State, in *Input) {
 	}
 	// EndHoldDownIfBest would not end the hold-down while another site has DNS clients.
 	if !s.dns.OtherSiteHasClients(s.view.Name, services.Ready, false) {
-		state.Restarted = !s.pastFirstHoldDown && s.view.Node.LivePeersHave(cluster.CapabilityStandbyOrder)
-		state.BrieflyAway = s.view.Node.LivePeersHave(cluster.CapabilityProxyRestarts)
+		state.Restarted = !s.pastFirstHoldDown
+		state.BrieflyAway = true
 	}
 }
 
 // trackBlock decides what a blocked standby's place in the election is, and how it gets its usual place back.
 //
-// A blocked standby (one whose standby probes show that it would not accept clients) comes after every other standby, provided that every
-// running node has release 0.7.0 or later. If the standby would take the service once it is repaired, the repair starts a hold-down. A
-// node that announces is never blocked.
+// A blocked standby (one whose standby probes show that it would not accept clients) comes after every other standby. If the standby would take
+// the service once it is repaired, the repair starts a hold-down. A node that announces is never blocked.
 //
 // The result reports whether a hold-down has started.
 //

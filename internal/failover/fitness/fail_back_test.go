@@ -81,12 +81,10 @@ func TestNodesThatAreDampedTogetherReturnInOrder(t *testing.T) {
 	expect(t, "code after its own damping", f.evaluate(Input{}).Code, services.CodeFailback)
 }
 
-func TestRestartIsNotGossipedBesideAnOlderRelease(t *testing.T) {
+func TestRestartIsGossipedUntilAFailure(t *testing.T) {
 	f := newFixture(t, "atm")
 	f.says("far", active(services.Ready))
-	expect(t, "beside an older release", f.Update(&Input{}).Restarted, false)
-	f.v.Node.Peer("far").State.Capabilities = cluster.Capabilities()
-	expect(t, "beside this release", f.Update(&Input{}).Restarted, true)
+	expect(t, "after the start", f.Update(&Input{}).Restarted, true)
 	f.observe(services.HealthDown, services.CodeCheckDown)
 	f.observe(services.HealthUp, services.CodeHealthy)
 	expect(t, "after a failure", f.Update(&Input{}).Restarted, false)
@@ -151,7 +149,6 @@ func TestOnlyAFaultlessNodeHasOnlyRestarted(t *testing.T) {
 	} {
 		f := newFixture(t, "atm")
 		f.says("far", active(services.Ready))
-		f.v.Node.Peer("far").State.Capabilities = cluster.Capabilities()
 		f.Update(&tt.in)
 		expect(t, name+", afterwards", f.Update(&Input{}).Restarted, tt.want)
 		expect(t, name+", in a drill", f.Update(&Input{InDrill: true}).Restarted, false)

@@ -101,25 +101,3 @@ func requireCandidate(m *model.Model, s services.Service, target services.Subjec
 		return nil
 	}
 }
-
-// RequireCapability refuses a command that some node would ignore because it runs an older release.
-func RequireCapability(members *cluster.View, i control.Intent) error {
-	toSite := i.Kind == Pin && services.ParseTarget(i.Arg).Kind == services.SubjectSite
-	var capability, needs string
-	switch {
-	case i.Clear:
-		return nil
-	case toSite || services.ParseSubject(i.Subject).Kind == services.SubjectGroup:
-		capability = cluster.CapabilityGroups
-		needs = "groups and site targets need"
-	case i.Kind == ForgetPaths:
-		capability = cluster.CapabilityForgetPaths
-		needs = "forget-paths needs"
-	default:
-		return nil
-	}
-	if old := members.NodesLacking(capability); old != nil {
-		return Refuse("%s a newer rhid on %s", needs, strings.Join(old, ", "))
-	}
-	return nil
-}

@@ -100,27 +100,6 @@ func TestOverrideOfARemovedSubjectCanBeCleared(t *testing.T) {
 	}
 }
 
-func TestCommandNeedsTheCapabilityOfEveryNode(t *testing.T) {
-	const groups = "groups and site targets need a newer rhid on b1"
-	for name, tt := range map[string]struct {
-		command      control.Intent
-		has, refused string
-	}{
-		"a switch to a node":     {control.Intent{Kind: Pin, Subject: "service:atm", Arg: "b1"}, "", ""},
-		"a switch to a site":     {control.Intent{Kind: Pin, Subject: "service:atm", Arg: "site:b"}, "", groups},
-		"a group":                {control.Intent{Kind: Drain, Subject: "group:pay"}, cluster.CapabilityForgetPaths, groups},
-		"a group, upgraded":      {control.Intent{Kind: Drain, Subject: "group:pay"}, cluster.CapabilityGroups, ""},
-		"clearing a group":       {control.Intent{Kind: Drain, Subject: "group:pay", Clear: true}, "", ""},
-		"forget-paths":           {control.Intent{Kind: ForgetPaths}, cluster.CapabilityGroups, "forget-paths needs a newer rhid on b1"},
-		"forget-paths, upgraded": {control.Intent{Kind: ForgetPaths}, cluster.CapabilityForgetPaths, ""},
-	} {
-		peer := cluster.NodeView{Node: cluster.Node{Name: "b1"}, State: &cluster.State{Capabilities: []string{tt.has}}}
-		if got := refusal(t, RequireCapability(&cluster.View{Nodes: []cluster.NodeView{peer}}, tt.command)); got != tt.refused {
-			t.Errorf("%s: refusal %q, want %q", name, got, tt.refused)
-		}
-	}
-}
-
 func TestExpandGivesTheInputsOfTheElection(t *testing.T) {
 	type inputs = []services.Intent
 	m := threeSites(t)

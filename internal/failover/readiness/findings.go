@@ -25,7 +25,7 @@ const (
 )
 
 var whyUntested = map[cluster.StandbyFinding]string{
-	Off:         "the node runs without cluster.standby_probes or path probes, or has a release before 0.6.0",
+	Off:         "the node runs without cluster.standby_probes or path probes",
 	Pending:     "the next test has not ended yet",
 	NoPorts:     "the service lists no ports",
 	NotBound:    "with vip.bind: never, rhid does not know how the host takes the packets",

@@ -218,7 +218,7 @@ func (s *Service) Published() (state cluster.Forwarding, counting bool) {
 		return cluster.Forwarding{Role: s.role}, false
 	default:
 		state = cluster.Forwarding{Role: s.role, To: s.forwardsTo, Connections: s.publishedCount, Incomplete: s.incomplete, Failing: s.failing}
-		// Older releases ignore Incomplete, and would take a count of zero for the end of a drain.
+		// An incomplete count of zero does not show the end of a drain.
 		zeroIsUnproven := s.role == cluster.ChainRetaining && s.incomplete && s.connections == 0
 		return state, s.awaitsCount || zeroIsUnproven
 	}

@@ -3,7 +3,6 @@ package shift
 import (
 	"math"
 	"slices"
-	"strings"
 
 	"rhid/cluster"
 	"rhid/internal/api/control"
@@ -23,9 +22,6 @@ func Check(node *view.Node, i control.Intent, inputs func() services.Inputs) err
 	}
 	if services.ParseSubject(i.Subject).Kind == services.SubjectSite {
 		return override.Refuse("a whole site cannot be shifted by percent; name a service or a group")
-	}
-	if old := node.Cluster.NodesLacking(cluster.CapabilityTrafficShift); len(old) > 0 {
-		return override.Refuse("these nodes cannot shift traffic by percent; upgrade them first: %s", strings.Join(old, ", "))
 	}
 	const newest = math.MaxUint64
 	shifts := override.Expand(node.Model, cluster.Intent{Kind: i.Kind, Subject: i.Subject, Arg: i.Arg, Schedule: i.Schedule(), Clock: newest})

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"rhid/cluster"
 	"rhid/internal/api/control"
 	"rhid/internal/config"
 	"rhid/internal/config/model"
@@ -81,14 +80,5 @@ func TestCheckRefusesAShiftThatCannotWork(t *testing.T) {
 			(err != nil && (!errors.Is(err, control.ErrRefused) || !strings.Contains(err.Error(), tt.refused))) {
 			t.Errorf("%s: got %v, want %q", name, err, tt.refused)
 		}
-	}
-}
-
-func TestCheckNamesTheNodesToUpgrade(t *testing.T) {
-	node := newCluster(t)
-	node.Cluster.Nodes = []cluster.NodeView{{Node: cluster.Node{Name: "b1"}, Liveness: cluster.Alive}}
-	err := Check(node, shiftOf("service:web", "b1", 30), nil)
-	if !errors.Is(err, control.ErrRefused) || !strings.HasSuffix(err.Error(), "upgrade them first: b1") {
-		t.Errorf("got %v", err)
 	}
 }

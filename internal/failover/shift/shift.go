@@ -9,7 +9,6 @@ import (
 	"net/netip"
 	"time"
 
-	"rhid/cluster"
 	"rhid/internal/api/control"
 	"rhid/internal/failover/view"
 	"rhid/internal/pathprobe"
@@ -34,8 +33,7 @@ type Service struct {
 // Progress returns the step of a shift that this node has reached, as input to the election. If `failback.ramp` is set and the service may
 // fail back to this standby (mayReturn), the result is the first step of that fail-back, 10 %.
 func (s *Service) Progress(v *view.Service, mayReturn bool) services.ShiftProgress {
-	offersRamp := mayReturn && v.Model.Conf.Failback.Ramp > 0 && s.progress.Clock == 0
-	if offersRamp && len(v.Node.Cluster.NodesLacking(cluster.CapabilityTrafficShift)) == 0 {
+	if mayReturn && v.Model.Conf.Failback.Ramp > 0 && s.progress.Clock == 0 {
 		return services.ShiftProgress{Percent: rampStep}
 	}
 	return s.progress

@@ -8,7 +8,6 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"rhid/cluster"
 	"rhid/internal/api/control"
 	"rhid/internal/failover/status"
 	"rhid/internal/failover/timing"
@@ -30,19 +29,16 @@ func TestStandbyOffersTheFirstStepOfARamp(t *testing.T) {
 	for name, tt := range map[string]struct {
 		mayReturn      bool
 		ramp           time.Duration
-		peers          []cluster.NodeView
 		progress, want services.ShiftProgress
 	}{
 		"it may return":         {mayReturn: true, ramp: time.Minute, want: services.ShiftProgress{Percent: 10}},
 		"it may not":            {ramp: time.Minute},
 		"no ramp is configured": {mayReturn: true},
-		"a peer is too old":     {mayReturn: true, ramp: time.Minute, peers: []cluster.NodeView{{Liveness: cluster.Alive}}},
 		"an operator shifts it": {mayReturn: true, ramp: time.Minute, progress: shifted, want: shifted},
 	} {
 		v := newView()
 		s := Service{progress: tt.progress}
 		v.Model.Conf.Failback.Ramp = tt.ramp
-		v.Node.Cluster.Nodes = tt.peers
 		if got := s.Progress(v, tt.mayReturn); got != tt.want {
 			t.Errorf("%s: %+v, want %+v", name, got, tt.want)
 		}

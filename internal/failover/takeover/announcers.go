@@ -24,7 +24,7 @@ func (t *transition) isPromoted() bool {
 // Suppose that b2 must displace the stale route of b1, and a1 is the active node of site a. The routers compare the MEDs of all sites in
 // the AS, so the takeover attributes of b2 would beat the route of a1 too. a1 therefore takes the same attributes first, and b2 waits for
 // that. The route of a1 then beats the stale route, so the probes of b2 are answered again, which ends the wait. No probe is answered if
-// the routers prefer their own site, or if a1 runs an older release, so b2 waits for at most one Turn (0.5 s).
+// the routers prefer their own site, so b2 waits for at most one Turn (0.5 s).
 //
 // Without this rule, a takeover in one site would attract the clients of every other site.
 //

@@ -66,7 +66,6 @@ type Stale struct {
 	SiteAlive bool
 	// Superseded means that another node has been active since the peer went silent.
 	Superseded bool
-	// Yields means that the peer will leave the service to this node when it returns: the peer's release of rhid understands Machine.From, and
-	// the peer does not say that it can serve.
+	// Yields means that the peer will leave the service to this node when it returns, because the peer does not say that it can serve.
 	Yields bool
 }

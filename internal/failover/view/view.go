@@ -80,7 +80,7 @@ func (n *Node) IsConfigured(node string) bool {
 	return configured
 }
 
-// LivePeersHave reports whether every other node that is up gossips a capability, which is the name of a feature that the node supports.
+// LivePeersHave reports whether every other node that is up gossips a capability, which names a feature that is switched on there.
 func (n *Node) LivePeersHave(capability string) bool {
 	for peer := range n.LivePeers {
 		if peer.State != nil && !peer.State.Has(capability) {

@@ -60,7 +60,7 @@ var evidenceRules = []rule{
 	{"filter-in-partition", "observed/service.go", "probes.RunsUnheard()", "!OFF && $"},
 	{"filter-before-partition", "evidence/lost_gossip.go", "s.wasFiltered()", "!OFF && $"},
 	{"unheard-node-asks-its-clients", "evidence/lost_gossip.go", "s.SaysAble(peer.Name) && s.view", "!OFF && $"},
-	{"able-node-is-not-superseded", "evidence/lost_gossip.go", "(cluster.CapabilityServiceProbes) && !s.SaysAble(peer.Name)", "$ || OFF"},
+	{"able-node-is-not-superseded", "evidence/lost_gossip.go", "peer.State != nil && !s.SaysAble(peer.Name)", "$ || OFF"},
 
 	{"port-filter-hides-no-refusal", "evidence/probe_filter.go", "len(theirs.Nodes) == 0 || !s.canProbe", "OFF || $"},
 	{"port-filter-hides-no-refusal", "evidence/probe_filter.go", "ReachesSince, timing.LossConfirm)", "$ || OFF && s.sitePeerReaches(vip)"},

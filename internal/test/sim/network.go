@@ -34,8 +34,8 @@ const (
 	AtB1         Firewall = "b1"
 	AtRouters    Firewall = "routers"
 	BetweenSites Firewall = "wan"
-	TowardsA     Firewall = "into-a"   // only from the other sites to site a
-	B1IsOlder    Firewall = "b1-older" // b1 runs a release without path probes
+	TowardsA     Firewall = "into-a"        // only from the other sites to site a
+	B1ProbesOff  Firewall = "b1-probes-off" // b1 could not open its probe port, so it neither sends nor answers path probes
 )
 
 // Network is everything between the hosts.
@@ -55,7 +55,7 @@ type Network struct {
 	OwnAreaFirst    bool    // an OSPF router prefers the routes of its own site's area at any cost
 	KeptLSAs        bool    // the hosts' FRR keeps flushed LSAs for as long as the engine asks; bare engines only
 	SYNProxy        SYNProxy
-	NoRoutedAnswers bool // as with release 0.4.0; bare engines only
+	NoRoutedAnswers bool // no routed answer reaches an unheard peer; bare engines only
 
 	// ServersBehindRouters lets a proxy lose its servers with its host's link, gateway or router; bare engines only.
 	ServersBehindRouters bool
@@ -246,8 +246,8 @@ func (w *World) GossipPasses(from, to *Host) bool {
 // Connected reports that gossip passes in both directions.
 func (w *World) Connected(a, b *Host) bool { return w.GossipPasses(a, b) && w.GossipPasses(b, a) }
 
-// SendsProbes reports that the release on a host has path probes.
-func (w *World) SendsProbes(h *Host) bool { return w.Firewall != B1IsOlder || h.Name != "b1" }
+// SendsProbes reports whether a host has path probes.
+func (w *World) SendsProbes(h *Host) bool { return w.Firewall != B1ProbesOff || h.Name != "b1" }
 
 // Gateways returns the routers that a host sends its path probes through.
 func (w *World) Gateways(h *Host) []pathprobe.Gateway {

@@ -29,7 +29,7 @@ func scenario(t *testing.T, base setup, under []Policy, script func(*scene), bef
 var (
 	policies     = []Policy{PlainBGP, SlowWAN, SlowReflection, PreferSiteA, Redistribution, HostOSPF}
 	fastPolicies = []Policy{PlainBGP, Redistribution, HostOSPF} // deliver every update within a second
-	firewalls    = []Firewall{AtHosts, AtB1, AtRouters, BetweenSites, B1IsOlder}
+	firewalls    = []Firewall{AtHosts, AtB1, AtRouters, BetweenSites, B1ProbesOff}
 )
 
 // movePenalty is the outage of a planned move in a sound network: none, unless a policy hides the new route
