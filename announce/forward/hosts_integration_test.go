@@ -157,13 +157,12 @@ func TestRulesSurviveAFirewallReload(t *testing.T) {
 		for range 3 {
 			n.onHosts("flush ruleset; table inet filter { chain input { type filter hook input priority 0; }; }")
 		}
-		// A crash leaves the tables to the next process, and a stop leaves them as an earlier version expects them.
+		// A crash and a stop both leave the tables to the next process.
 		n.agents["a"].Kill()
 		n.agents["b"].Signal(syscall.SIGTERM)
 		if err := n.agents["b"].Wait(deadline); err != nil {
 			t.Error(err)
 		}
-		n.shell("b", "nft add table ip "+Table)
 		for _, host := range []string{"a", "b"} {
 			n.startAgent(host)
 			n.set(host, n.desired)

@@ -37,7 +37,7 @@ const claimName = "forward"
 
 func (r *reconciler) close() {
 	r.prober.close()
-	r.tables.release()
+	r.tables.session.Close()
 	r.claim.Release()
 }
 

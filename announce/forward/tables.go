@@ -163,19 +163,6 @@ func (t *tables) recreate(wanted plan) (*installation, error) {
 	return t.replace(wanted, existing...)
 }
 
-// release replaces owned tables (see nft.OwnedTable) with ordinary ones, and closes the session. An earlier version of rhid
-// could not adopt an owned table.
-func (t *tables) release() {
-	defer t.session.Close()
-	if t.installed == nil || !t.mayOwn {
-		return
-	}
-	t.mayOwn = false
-	if _, err := t.recreate(t.installed.plan); err != nil {
-		t.options.Log.Warn("the forwarding rules keep their persist flag; run rhid cleanup before a rollback", "error", err)
-	}
-}
-
 func explainRejection(err error) error {
 	if errors.Is(err, unix.ENOENT) || errors.Is(err, unix.EOPNOTSUPP) {
 		return fmt.Errorf("%w (forwarding needs Linux 5.10 or later with the nftables modules for dup, fib and reject)", err)
