@@ -313,12 +313,6 @@ func redundancyRows() []Row {
 						"the peer's configuration.",
 					Chinese: "对等节点在运行，但未通过隧道应答。请在节点之间放行隧道的 UDP 端口，并检查对等节点的配置。",
 				},
-				{
-					Cause: CauseOldPeer, Grade: GradeProblem,
-					Command: readRunbook,
-					English: "The peer's version of rhid cannot forward connections. Upgrade it.",
-					Chinese: "对等节点的 rhid 版本不支持连接转发，请升级。",
-				},
 			},
 		},
 		{

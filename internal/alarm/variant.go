@@ -11,7 +11,6 @@ const (
 	CauseOutputChain  Cause = "output-chain"  // the host's firewall drops the packets that this node forwards
 	CauseReversePath  Cause = "reverse-path"  // the host's firewall drops the packets that are forwarded to this node
 	CauseTunnelSilent Cause = "tunnel-silent" // a live peer does not answer through the tunnel
-	CauseOldPeer      Cause = "old-peer"      // a peer's release cannot forward
 )
 
 // The causes of an outage. The first five, and CauseFull, have the values of cluster.ClientSymptom.

@@ -306,7 +306,6 @@ func TestReloadNeedsRestart(t *testing.T) {
 	} {
 		text := strings.Replace(strings.Replace(string(b), old, now, 1), vipA, vipB, 1)
 		put(t, r.file(), text)
-		// An agent of 0.5.0 decides by the end of the message, and a later one by the code.
 		err := reloadVia(t.Context(), r.client)
 		if control.CodeOf(err) != control.CodeNeedsRestart || !strings.HasSuffix(err.Error(), "restart the daemon") {
 			t.Errorf("%s to %s: %v", old, now, err)

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"rhid/cluster"
 	"rhid/internal/config"
 	"rhid/internal/config/model"
 	"rhid/internal/dns/feed"
@@ -80,13 +79,9 @@ func latencySettings(cfg *config.Config, self *config.Node) *latency.Settings {
 	return s
 }
 
-// withChallenges adds the settings that depend on the other nodes. One that is down counts too, because its DNS server
-// may still answer.
-func (d *Daemon) withChallenges(s latency.Settings) *latency.Settings {
-	s.Challenges = true
+// withNonceSecret adds the secret that all nodes derive from the gossip key.
+func (d *Daemon) withNonceSecret(s latency.Settings) *latency.Settings {
 	if d.cluster != nil {
-		view := d.cluster.SparseView()
-		s.Challenges = view.NodesLacking(cluster.CapabilityDNSAliases) == nil
 		if keys := d.cluster.GossipKeys(); len(keys) > 0 {
 			s.NonceSecret = latency.SharedSecret(keys[0])
 		}
@@ -116,7 +111,7 @@ func (d *Daemon) exchangeLatency(ctx context.Context, coordinator *latency.Coord
 			return nil
 		})
 		if err == nil && settings != nil {
-			coordinator.Exchange(ctx, d.withChallenges(*settings), d.peers.Live(cluster.CapabilityDNSLatency), publisher.Status().Latency, publish)
+			coordinator.Exchange(ctx, d.withNonceSecret(*settings), d.peers.Live(), publisher.Status().Latency, publish)
 		}
 		if !coordinator.Wait(ctx) {
 			return

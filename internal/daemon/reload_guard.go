@@ -142,7 +142,7 @@ func (x *reloader) verifyServable(ctx context.Context, node string, keys map[str
 	defer cancel()
 	answer, err := x.cluster.Ask(ctx, node, askServable, "")
 	if err != nil && ctx.Err() == nil && !errors.Is(err, cluster.ErrUnanswered) {
-		return // an older release rejects the request, so rely on its gossip
+		return // The peer has refused the request, for example because it is busy, so rely on its gossip.
 	}
 	var offered map[string]bool
 	if err != nil || json.Unmarshal(answer, &offered) != nil {

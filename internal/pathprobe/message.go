@@ -18,7 +18,7 @@ const (
 	wireVersion = probemark.PathProbeVersion
 	typeProbe   = probemark.PathProbeType
 	typeAnswer  = 2
-	// typeRoutedAnswer goes to the prober's uplink. Release 0.4.0 ignores it.
+	// typeRoutedAnswer goes to the prober's uplink.
 	typeRoutedAnswer = 3
 
 	senderOffset  = 10

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"log/slog"
-	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -25,15 +24,14 @@ type Client struct {
 	Log     *slog.Logger
 }
 
-// Live returns the names of the live peers that have all the given capabilities.
-func (p Client) Live(capabilities ...string) []string {
+// Live returns the names of the live peers.
+func (p Client) Live() []string {
 	if p.Cluster == nil {
 		return nil
 	}
 	var names []string
 	for _, n := range p.Cluster.SparseView().Nodes {
-		lacks := func(capability string) bool { return !n.State.Has(capability) }
-		if n.Liveness == cluster.Alive && n.Name != p.Self && !slices.ContainsFunc(capabilities, lacks) {
+		if n.Liveness == cluster.Alive && n.Name != p.Self {
 			names = append(names, n.Name)
 		}
 	}

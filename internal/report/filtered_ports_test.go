@@ -18,7 +18,7 @@ func TestProbesFilteredNamesTheDroppedPorts(t *testing.T) {
 		ports []int
 	}{
 		"path probes": {[]cluster.Path{{Service: cluster.ServiceVerified}}, "", nil},
-		"one port, from 0.5.0": {
+		"one port": {
 			[]cluster.Path{{Nodes: reached, Service: cluster.ServiceLost, Port: 80}}, alarm.CausePortsLost, []int{80},
 		},
 		"ports of two VIPs": {[]cluster.Path{

@@ -78,10 +78,6 @@ func (s *Snapshot) forwardingAlarms() []control.Alarm {
 		if !silent || s.Now.Sub(since) < AlarmAfter || !s.expectsTunnel(n) {
 			continue
 		}
-		if !n.State.Has(cluster.CapabilityKeepConnections) {
-			raise(n.Name, alarm.CauseOldPeer, since, "its version of rhid lacks keep_connections; upgrade it")
-			continue
-		}
 		raise(n.Name, alarm.CauseTunnelSilent, since, fmt.Sprintf("it does not answer through the tunnel, so a move resets its connections; "+
 			"check its configuration, and open UDP port %d between the nodes", s.Model.Config.Tunnel().Port))
 	}

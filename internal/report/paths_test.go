@@ -42,7 +42,7 @@ func TestPathFromSite(t *testing.T) {
 		return prober(name, cluster.Alive, cluster.Path{Nodes: nodes})
 	}
 	type nodes = []cluster.NodeView
-	older := cluster.NodeView{Node: cluster.Node{Name: "a2", Site: "a"}, Liveness: cluster.Alive, State: &cluster.State{}}
+	withoutProbes := cluster.NodeView{Node: cluster.Node{Name: "a2", Site: "a"}, Liveness: cluster.Alive, State: &cluster.State{}}
 	unverified := control.Path{State: control.PathUnverified}
 	for name, tt := range map[string]struct {
 		nodes nodes
@@ -52,10 +52,10 @@ func TestPathFromSite(t *testing.T) {
 			nodes{reaches("a1", "b2"), reaches("a2", "b1", "b2")},
 			control.Path{State: control.PathReached, Nodes: []string{"b1", "b2"}},
 		},
-		"beside an older node": {nodes{reaches("a1", "b1"), older}, control.Path{State: control.PathReached, Nodes: []string{"b1"}}},
-		"only an older node":   {nodes{older}, unverified},
-		"firewall":             {nodes{reaches("a1"), reaches("b1", "b1")}, unverified},
-		"dead node":            {nodes{prober("a1", cluster.Dead, cluster.Path{Nodes: []string{"a1"}})}, unverified},
+		"beside a non-prober": {nodes{reaches("a1", "b1"), withoutProbes}, control.Path{State: control.PathReached, Nodes: []string{"b1"}}},
+		"only a non-prober":   {nodes{withoutProbes}, unverified},
+		"firewall":            {nodes{reaches("a1"), reaches("b1", "b1")}, unverified},
+		"dead node":           {nodes{prober("a1", cluster.Dead, cluster.Path{Nodes: []string{"a1"}})}, unverified},
 		"one node has no route": {
 			nodes{reaches("a1", "a1"), prober("a2", cluster.Alive, cluster.Path{Unreachable: true})},
 			control.Path{State: control.PathUnreachable, Nodes: []string{"a1"}, UnreachableFrom: []string{"a2"}},

@@ -52,8 +52,8 @@ func describeAttempt(node string, state *cluster.ServiceState) control.Attempt {
 	return out
 }
 
-// whySteppedDown returns the result of a node's failed attempt. A node of an older release sends no result, and has it
-// only at the beginning of its evidence.
+// whySteppedDown returns the result of a node's failed attempt. If the node publishes no attempt, the result is
+// at the beginning of its evidence.
 func whySteppedDown(state *cluster.ServiceState) string {
 	return cmp.Or(state.LastAttempt().Result, firstClause(state.Evidence))
 }

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"rhid/checks"
-	"rhid/cluster"
 	"rhid/internal/alarm"
 	"rhid/internal/api/control"
 	"rhid/services"
@@ -79,7 +78,7 @@ func (s *Snapshot) onlyThisNodeLacks(a *control.Alarm) bool {
 		state := n.Service(a.Service)
 		isSitePeer := n.Name != s.Model.Self.Name && n.Site == s.Model.Self.Site
 		hasRunLongEnough := s.Now.Sub(n.Started) >= serverDownAfter+peersAgreeWithin
-		if isSitePeer && hasRunLongEnough && n.State.Has(cluster.CapabilityServerAlarms) && state.Fitness > services.Out && !state.ProxyDown {
+		if isSitePeer && hasRunLongEnough && state.Fitness > services.Out && !state.ProxyDown {
 			return true
 		}
 	}

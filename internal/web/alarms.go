@@ -134,7 +134,7 @@ func (v *view) clusterAlarms() []control.Alarm {
 	for _, h := range v.Reports {
 		for _, a := range h.Alarms {
 			a.Node = h.Node
-			if h.Node == v.Node || control.Shared(a.Code) || known[a.ID()] { // older releases share fewer codes
+			if h.Node == v.Node || known[a.ID()] {
 				continue
 			}
 			if !a.Since.IsZero() {

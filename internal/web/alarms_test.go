@@ -14,7 +14,7 @@ func TestEachAlarmComesWithTheAdviceForItsCause(t *testing.T) {
 	for _, services := range [][]string{{"s0"}, {"s0", "s1", "s2", "s3"}} { // the longer list is folded
 		v := viewOf(control.Service{State: control.StateUp})
 		var english, chinese []string
-		for _, cause := range []alarm.Cause{alarm.CauseOutputChain, alarm.CauseOldPeer} {
+		for _, cause := range []alarm.Cause{alarm.CauseOutputChain, alarm.CauseTunnelSilent} {
 			for _, name := range services {
 				v.Status.Alarms = append(v.Status.Alarms, control.Alarm{
 					Code: control.AlarmForwarding, What: name + string(cause),

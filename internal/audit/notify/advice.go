@@ -14,7 +14,7 @@ const (
 )
 
 // followCause gives the alert the cause that the nodes report now, with its evidence and advice.
-// The latest report that names a cause counts, because some nodes may lack the evidence or run an older release.
+// The latest report that names a cause counts, because some nodes may lack the evidence.
 // If the affected node reports the same cause, its evidence is used, because only it has the results of its health checks.
 func (n *Notifier) followCause(a *trackedAlarm) {
 	var best *control.Event

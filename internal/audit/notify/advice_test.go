@@ -130,7 +130,7 @@ func TestAdviceFollowsTheCause(t *testing.T) {
 			got = nil
 		}
 		const continues = "continues with new advice"
-		report(alarm.CauseOldPeer)
+		report(alarm.CauseReversePath)
 		report(alarm.CauseTunnelSilent)
 		a.elected = true
 		a.start(t)

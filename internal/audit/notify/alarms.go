@@ -85,7 +85,7 @@ func (n *Notifier) updateAlarm(e *control.Event) {
 		a.changedAt = time.Now()
 		a.dueAt = settledAt(e)
 	}
-	if a.event.Alarm == nil { // an older release has reported it first
+	if a.event.Alarm == nil { // the first report is a stored record of an older release
 		a.event.Alarm = e.Alarm
 	}
 	a.raisedBy[e.Node] = new(*e)
@@ -230,8 +230,8 @@ func (n *Notifier) leadingAlarms() map[string]string {
 
 // restoreAlarm returns an alarm as its event records it.
 //
-// An older release does not record which nodes a service lacks, so any dead node may explain its shortage. That holds
-// only until a newer node reports the same alarm. Otherwise a dead node would cause two notifications during an upgrade.
+// A stored record of an older release does not say which nodes a service lacks, so any dead node may explain its shortage.
+// That holds only until a node reports the same alarm again.
 func (n *Notifier) restoreAlarm(a *trackedAlarm) control.Alarm {
 	restored := a.event.AsAlarm()
 	restored.Node = a.Host

@@ -20,7 +20,7 @@ const (
 	sameFaultTime = 30 * time.Second
 )
 
-// trackFailover remembers a failover of any node, if this receiver gets it. Release 0.6.0 does not record which node has failed.
+// trackFailover remembers a failover of any node, if this receiver gets it. It ignores one that names no failed node.
 func (n *Notifier) trackFailover(e *control.Event) {
 	if failover := n.newAlert(e); failover.AffectedNode != "" && n.matchesFilters(&failover) {
 		n.failovers = append(n.failovers, failover)

@@ -20,16 +20,17 @@ func TestAlertHasTheFieldsAndAdviceOfItsAlarm(t *testing.T) {
 	n := newNotifier(config.Notify{Exec: hook})
 	n.Journal.Add(control.Event{
 		Time: time.Now(), Kind: "alarm", Code: control.AlarmForwarding, Subject: "b", What: stateFiring,
-		Alarm: &control.AlarmFields{Cause: alarm.CauseOldPeer, AffectedNode: "b", Router: "tor"},
+		Alarm: &control.AlarmFields{Cause: alarm.CauseTunnelSilent, AffectedNode: "b", Router: "tor"},
 	})
 	n.step(t)
-	wantOutput("old-peer, b, tor: The peer's version of rhid cannot forward connections. Upgrade it.\n")
+	wantOutput("tunnel-silent, b, tor: The peer is running but does not answer through the tunnel. " +
+		"Open the tunnel's UDP port between the nodes, and check the peer's configuration.\n")
 }
 
 func TestDeadNodeExplainsOnlyTheShortageThatInvolvesIt(t *testing.T) {
 	involving := func(node string) *control.AlarmFields { return &control.AlarmFields{InvolvedNodes: []string{node}} }
 	for name, tt := range map[string]struct {
-		reports   []*control.AlarmFields // nil is the report of an older release
+		reports   []*control.AlarmFields // nil is a record that an older release has stored
 		explained bool
 	}{
 		"the standby is dead":                {[]*control.AlarmFields{involving("b")}, true},

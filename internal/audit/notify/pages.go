@@ -30,7 +30,7 @@ type outage struct {
 }
 
 // settledAt returns when the fault of an alarm's event has had its settleTime, by this node's clock.
-// An event without an onset, such as any of release 0.6.0, does not wait.
+// An event without an onset does not wait.
 func settledAt(e *control.Event) time.Time {
 	if e.Onset.IsZero() {
 		return time.Now()

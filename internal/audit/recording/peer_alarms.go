@@ -11,7 +11,6 @@ import (
 	"rhid/cluster"
 	"rhid/internal/api/control"
 	"rhid/internal/failover/timing"
-	"rhid/internal/peers"
 	"rhid/internal/report"
 	"rhid/internal/sys/async"
 )
@@ -40,7 +39,7 @@ func (x *alarmExchange) publish(raised []control.Alarm) {
 	x.own = report.NodeAlarms(raised)
 }
 
-// Answer returns this node's alarms to a peer. They have the form of report.Local, which is what older peers answer with.
+// Answer returns this node's alarms to a peer. They have the form of report.Local.
 func (w *AlarmWatch) Answer(context.Context, string, string) ([]byte, error) {
 	x := &w.exchange
 	x.mu.Lock()
@@ -111,7 +110,7 @@ func (w *AlarmWatch) refreshPeerAlarms(ctx context.Context, n *cluster.NodeView,
 	// After this time the peer has published its first alarms. They include the alarms that outlasted its restart, which
 	// are not journalled again.
 	hasStarted := time.Since(n.Started) >= timing.Ready+alarmsEvery
-	canAnswer := n.Liveness == cluster.Alive && (hasStarted || n.State.Has(cluster.CapabilityAlarms))
+	canAnswer := n.Liveness == cluster.Alive && (hasStarted || n.State != nil)
 	if known.stale && canAnswer {
 		if alarms, err := w.fetchAlarms(ctx, n); err != nil {
 			w.peers.Log.Debug("a peer's alarms are not known for now", "node", n.Name, "error", err)
@@ -123,13 +122,9 @@ func (w *AlarmWatch) refreshPeerAlarms(ctx context.Context, n *cluster.NodeView,
 }
 
 func (w *AlarmWatch) fetchAlarms(ctx context.Context, n *cluster.NodeView) ([]control.Alarm, error) {
-	subject := peers.SubjectLocal
-	if n.State.Has(cluster.CapabilityAlarms) {
-		subject = SubjectAlarms
-	}
 	ctx, cancel := context.WithTimeout(ctx, alarmsEvery)
 	defer cancel()
-	local, err := w.peers.AskForLocal(ctx, n.Name, subject)
+	local, err := w.peers.AskForLocal(ctx, n.Name, SubjectAlarms)
 	if err != nil {
 		return nil, fmt.Errorf("asking for alarms: %w", err)
 	}
@@ -152,6 +147,6 @@ func alarmsToJournal(s *report.Snapshot) []control.Alarm {
 		if a.Code != control.AlarmCannotServe || node == s.Model.Self.Name {
 			return false
 		}
-		return slices.ContainsFunc(s.View.Nodes, func(n cluster.NodeView) bool { return n.Name == node && n.State.Has(cluster.CapabilityAlarms) })
+		return slices.ContainsFunc(s.View.Nodes, func(n cluster.NodeView) bool { return n.Name == node && n.State != nil })
 	})
 }

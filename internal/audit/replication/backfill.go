@@ -14,8 +14,7 @@ import (
 )
 
 const (
-	// backfillAttempts limits the comparisons after one change of the members, because a peer before 0.6.0 refuses them all.
-	// The pause between them doubles.
+	// backfillAttempts limits the comparisons after one change of the members. The pause between them doubles.
 	backfillAttempts = 6
 	// backfillPace is the pause before each request, so that a long backfill leaves time for the gossip.
 	backfillPace = 20 * time.Millisecond

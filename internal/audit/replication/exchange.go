@@ -105,7 +105,7 @@ func (x *Exchange) Run(ctx context.Context) error {
 			pushed = x.pushNewRecords(ctx, pushed)
 		}
 		var due []string
-		due, pause = schedule.next(view, time.Now(), changed)
+		due, pause = schedule.next(view, time.Now())
 		x.copyFrom(ctx, due)
 	}
 }

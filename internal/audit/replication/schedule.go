@@ -9,8 +9,8 @@ import (
 // Every node fetches from every other, with a signed request and a signed answer. Beyond
 // smallCluster peers the fetches slow down, so that their total does not grow quadratically.
 const (
-	copyEvery    = 2 * time.Second        // between fetches from a peer that shows no change
-	copyRarely   = 30 * time.Second       // between fetches from a peer that pushes its records, in case a push was lost
+	copyEvery    = 2 * time.Second        // between rounds of pushes and fetches
+	copyRarely   = 30 * time.Second       // between fetches from a peer that shows no change, in case a push was lost
 	copySoon     = 100 * time.Millisecond // the delay of a fetch after a change in the cluster
 	smallCluster = 4
 )
@@ -28,9 +28,8 @@ type lastFetch struct {
 	state *cluster.State // the peer's state at that time; each change is a new pointer
 }
 
-// next returns the peers whose journals are due, and the pause before the following round. The argument changed says
-// that the cluster has changed since the previous round.
-func (s *copySchedule) next(view cluster.View, now time.Time, changed bool) (due []string, pause time.Duration) {
+// next returns the peers whose journals are due, and the pause before the following round.
+func (s *copySchedule) next(view cluster.View, now time.Time) (due []string, pause time.Duration) {
 	peers := time.Duration(max(smallCluster, len(view.Nodes)-1))
 	fetched := make(map[string]lastFetch, len(view.Nodes))
 	for i := range view.Nodes {
@@ -39,14 +38,8 @@ func (s *copySchedule) next(view cluster.View, now time.Time, changed bool) (due
 			continue
 		}
 		last := s.fetched[n.Name]
-		every := copyEvery*peers/smallCluster - copySoon
-		mayHaveNews := (changed && peers == smallCluster) || last.state != n.State
-		if n.State.Has(cluster.CapabilityJournalPush) {
-			every = max(every, copyRarely)
-			if pushesOnChange(&view) { // the peer pushes its new records without being asked
-				mayHaveNews = false
-			}
-		}
+		every := max(copyRarely, copyEvery*peers/smallCluster-copySoon)
+		mayHaveNews := !pushesOnChange(&view) && last.state != n.State // In a small cluster, the peer pushes its new records at once.
 		if mayHaveNews || now.Sub(last.at) >= every {
 			due = append(due, n.Name)
 			last = lastFetch{at: now, state: n.State}

@@ -99,29 +99,25 @@ func (c *Coordinator) Exchange(ctx context.Context, s *Settings, peers []string,
 	if status := c.Status(); status != nil {
 		previous = status.Table
 	}
-	answersAliases := own == nil || own.AnswersAliases // A node without a DNS process refuses none.
 	own = own.sanitised(s, previous)
-	own.AnswersAliases = answersAliases
+	own.AnswersAliases = true
 	table, following := c.follow(ctx, peers, previous)
 	if following {
-		answersAliases = answersAliases && table.AllAnswerAliases
 		table = table.conformed(s)
 	} else {
 		var reports []*Report
 		table, reports = c.collect(ctx, peers, previous)
 		table = Choose(table, append(reports, own), s)
 		table.Chooser = c.self
-		answersAliases = answersAliases && len(reports) == len(peers) &&
-			!slices.ContainsFunc(reports, func(r *Report) bool { return !r.AnswersAliases })
 	}
-	table.AllAnswerAliases = answersAliases
+	table.AllAnswerAliases = true
 	if table.Version == 0 {
 		return // the chooser has not answered yet, and the DNS process may have choices from before a restart
 	}
 	c.status.Store(&Status{Table: table, Report: own})
 	targets := table.targets()
 	plan := &Plan{Settings: *s, Targets: targets}
-	plan.Settings.Challenges = s.Challenges && answersAliases
+	plan.Settings.Challenges = true
 	publish(plan)
 	if !following && !sameTargets(targets, previous.targets()) {
 		for _, peer := range peers { // in turn, because a node answers only a few requests at once

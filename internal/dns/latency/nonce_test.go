@@ -1,7 +1,6 @@
 package latency
 
 import (
-	"context"
 	"net/netip"
 	"strings"
 	"testing"
@@ -19,22 +18,13 @@ func TestOnlyANarrowAllowNeedsNoProof(t *testing.T) {
 	}
 }
 
-func TestNoChallengeBesideAnOlderDNSProcess(t *testing.T) {
-	for _, isCurrent := range []bool{false, true} {
-		nodes := map[string]*Coordinator{}
-		ask := func(_ context.Context, node, request string) ([]byte, error) { return nodes[node].Answer(request) }
-		nodes["a"], nodes["b"] = NewCoordinator("a", ask), NewCoordinator("b", ask)
-		settings := defaults()
-		settings.Challenges = true
-		challenges := false
-		publish := func(plan *Plan) { challenges = challenges || plan.Settings.Challenges }
-		for range 3 {
-			nodes["a"].Exchange(t.Context(), settings, []string{"b"}, &Report{AnswersAliases: true}, publish)
-			nodes["b"].Exchange(t.Context(), settings, []string{"a"}, &Report{AnswersAliases: isCurrent}, publish)
-		}
-		if challenges != isCurrent {
-			t.Errorf("the process of b is current: %v; challenges: %v", isCurrent, challenges)
-		}
+// Release 0.10.0 sends challenges only if its plan, every report and the chooser's table allow them.
+func TestExchangeAllowsChallenges(t *testing.T) {
+	c := NewCoordinator("a", nil)
+	challenges := false
+	c.Exchange(t.Context(), defaults(), nil, nil, func(plan *Plan) { challenges = plan.Settings.Challenges })
+	if status := c.Status(); !challenges || !status.Report.AnswersAliases || !status.Table.AllAnswerAliases {
+		t.Errorf("challenges: %t; report %+v; table %+v", challenges, status.Report, status.Table)
 	}
 }
 

@@ -22,7 +22,7 @@ type Report struct {
 	Paths     []PathResults `json:"paths"`
 	Counters  Counters      `json:"counters"`
 
-	// AnswersAliases is false for a DNS process of release 0.5.0, which may outlive the upgrade of its daemon.
+	// AnswersAliases is always true. Release 0.10.0 sends no challenges without it; delete it with cluster.CapabilitiesForLastRelease.
 	AnswersAliases bool `json:"answers_aliases,omitempty"`
 }
 

@@ -22,7 +22,7 @@ type Settings struct {
 	Margin       float64        `json:"margin"` // a fraction of the slower round trip
 	MinMargin    time.Duration  `json:"min_margin"`
 
-	// Challenges means that every DNS server of the cluster answers for the aliases of challenges. Release 0.5.0 does not.
+	// Challenges lets the DNS process challenge resolvers. Every plan of the coordinator sets it.
 	Challenges bool `json:"challenges,omitempty"`
 	// NonceSecret is the same on all nodes. It is nil in a cluster without a gossip key.
 	NonceSecret *CookieSecret `json:"nonce_secret,omitempty"`
