@@ -2,7 +2,7 @@ package services
 
 // Preferences count like the priorities of VRRP.
 const (
-	DefaultPreference = 100
+	defaultPreference = 100
 	minPreference     = 1
 	maxPreference     = 254
 )
@@ -14,7 +14,7 @@ func (s Service) preference(node string, penalty int) int {
 	}
 	base, listed := s.Preferences[node]
 	if !listed {
-		base = DefaultPreference
+		base = defaultPreference
 	}
 	return min(max(base-penalty, minPreference), maxPreference)
 }
