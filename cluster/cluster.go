@@ -111,7 +111,7 @@ func (c *Cluster) assemble(profile membership.Profile, stored overrides.File) {
 	}, c.events)
 	c.replicator = replication.New(replication.Settings{
 		Members: c.members, Store: store, IDs: c.ids, Events: c.events, Intents: c.overrides,
-		Random: c.random, Wall: s.Wall, Starts: stored.Starts + 1, HiddenFeatures: s.hiddenFeatures,
+		Random: c.random, Wall: s.Wall, Starts: stored.Starts + 1,
 		Parse: parseBody, Unlocked: c.unlocked, Republish: c.publisher.republish, IncarnationRaised: c.announceIncarnation,
 	})
 	c.publisher = publisher{self: s.Self, replicator: c.replicator}

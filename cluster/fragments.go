@@ -47,10 +47,10 @@ func (c *Cluster) sendFragments(ctx context.Context, p *replication.Peer, to *me
 	return true
 }
 
-func (c *Cluster) readsFragments(p *replication.Peer) bool {
+func (c *Cluster) isAlive(p *replication.Peer) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return p.ReadsFragments()
+	return p.Alive
 }
 
 // canResumeTransfer reports whether the run that a transfer began with is still there. A later run lacks the fragments
@@ -58,12 +58,12 @@ func (c *Cluster) readsFragments(p *replication.Peer) bool {
 func (c *Cluster) canResumeTransfer(p *replication.Peer, incarnation uint64) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return p.Meta.Incarnation == incarnation && p.ReadsFragments()
+	return p.Meta.Incarnation == incarnation && p.Alive
 }
 
 // reassemble takes a fragment or a receipt, and returns what belongs into the inbox: a completed message, or nil.
 // It bypasses the inbox, where a backlog would look like lost fragments. A completed message is verified like any other,
-// so the signatures of fragments and receipts are not checked. Release 0.9.0 sends none.
+// so fragments and receipts need no signature.
 func (c *Cluster) reassemble(b []byte) (whole []byte) {
 	m, err := message.Decode(b, c.s.protocolMin, c.s.protocolMax)
 	c.mu.Lock()

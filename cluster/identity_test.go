@@ -36,6 +36,7 @@ func withKeys(t *testing.T) func(*Settings) {
 // send delivers a message that a holder of the gossip key sends in a node's name.
 func (m *member) send(from string, msg *message.Message, with *identity.Keys) {
 	msg.From = from
+	msg.Incarnation = m.replicator.Incarnation
 	b := msg.Encode(1)
 	if with != nil {
 		b = wire.AppendString(b, with.Sign(identity.DomainMessage, msg.Receiver(m.name, m.replicator.Incarnation), b))
@@ -99,6 +100,7 @@ func TestReplayedKeyChangeIsRejected(t *testing.T) {
 		life := list[0].replicator.Incarnation
 		from := list[1].ids
 		old.From = "n1"
+		old.Incarnation = life
 		b := old.Encode(1)
 		b = wire.AppendString(b, from.Sign(identity.DomainMessage, old.Receiver("n0", life), b))
 		w.must(list[1].RotateKey(w.t.Context(), []byte("a key that is ok")))
@@ -119,13 +121,12 @@ func TestReplayedKeyChangeIsRejected(t *testing.T) {
 // A peer that has not noticed a restart signs its key change for the earlier run.
 func TestKeyChangeForAnotherRunIsDropped(t *testing.T) {
 	for _, tt := range []struct {
-		name                        string
-		isEarlier, isForged, isBare bool // A bare key change does not name the run, as up to release 0.9.0.
-		keys                        int
-		isReported                  bool
+		name                string
+		isEarlier, isForged bool
+		keys                int
+		isReported          bool
 	}{
 		{name: "for this run", keys: 2},
-		{name: "for this run, from an older release", isBare: true, keys: 2},
 		{name: "for the earlier run", isEarlier: true, keys: 1},
 		{name: "forged for this run", isForged: true, keys: 1, isReported: true},
 		{name: "forged for the earlier run", isEarlier: true, isForged: true, keys: 1, isReported: true},
@@ -139,13 +140,12 @@ func TestKeyChangeForAnotherRunIsDropped(t *testing.T) {
 				run = list[0].version("n0").Hi
 			}
 			change := &message.Message{Kind: message.KeyChange, Nonce: 1, Op: keyring.Add, Key: []byte("a key that is ok")}
-			switch {
-			case tt.isForged:
+			if tt.isForged {
+				change.From = "n1"
 				change.Incarnation = run
-				list[0].send("n1", change, testIdentity(t))
-			case tt.isBare:
-				list[0].send("n1", change, &list[1].ids.Keys)
-			default:
+				b := change.Encode(1)
+				list[0].delegate().NotifyMsg(wire.AppendString(b, testIdentity(t).Sign(identity.DomainMessage, change.Receiver("n0", run), b)))
+			} else {
 				list[0].delegate().NotifyMsg(list[1].encodeSigned(change, 1, "n0", run))
 			}
 			w.pass(time.Second)

@@ -83,7 +83,7 @@ func TestBacklogHasTheNewestStatesFirst(t *testing.T) {
 	}
 }
 
-func TestOnlyAnOlderVersionsHelloCompactsDeltas(t *testing.T) {
+func TestSettlingPeerLeavesTheDeltasAlone(t *testing.T) {
 	withDeltas(t, func(w *world, n0 *author, peers []*member) {
 		n0.change("s1")
 		n1 := peers[0]
@@ -92,7 +92,5 @@ func TestOnlyAnOlderVersionsHelloCompactsDeltas(t *testing.T) {
 		n1.mu.Unlock()
 		w.within(time.Second, "n1 settles", func() bool { return settled(n1) })
 		n0.wantDeltas("n0", 1)
-		n0.inject("n1", &message.Message{Kind: message.Hello, Nonce: 1})
-		n0.wantDeltas("n0", 0)
 	})
 }

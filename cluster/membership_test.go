@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/google/go-cmp/cmp"
 	"github.com/hashicorp/memberlist"
 
 	"rhid/cluster/internal/membership"
@@ -132,17 +131,11 @@ func TestPlannedRestartRaisesNoProblem(t *testing.T) {
 }
 
 func TestCapabilitiesReachPeers(t *testing.T) {
-	inWorld(t, 4, func(w *world) {
-		list := []*member{w.start("n0"), w.start("n1"), w.start("n2")} // n2 advertises none, n3 never starts
-		w.ready(list)
-		w.must(list[0].Publish(State{Capabilities: Capabilities()}))
-		w.must(list[1].Publish(State{Capabilities: append(Capabilities(), "newer")}))
+	inCluster(t, 2, func(w *world, list []*member) {
+		w.must(list[0].Publish(State{Capabilities: []string{CapabilityPathProbes, "newer"}}))
 		w.pass(time.Second)
-		v := list[2].View()
-		for capability, want := range map[string][]string{CapabilityNodeTag: {"n2"}, "newer": {"n0", "n2"}} {
-			if diff := cmp.Diff(want, v.NodesLacking(capability)); diff != "" {
-				t.Errorf("nodes lacking %s (-want +got):\n%s", capability, diff)
-			}
+		if state := list[1].see("n0").State; !state.Has(CapabilityPathProbes) || !state.Has("newer") || state.Has(CapabilityKeptLSAs) {
+			t.Errorf("n1 sees the capabilities %v", state.Capabilities)
 		}
 		if err := list[0].Publish(State{Capabilities: make([]string, maxCapabilities+1)}); err == nil {
 			t.Error("too many capabilities were published")

@@ -19,7 +19,7 @@ func (c *Cluster) Publish(s State) error {
 }
 
 // PublishChanges is Publish for a caller that knows which services were added or changed since its
-// last call. Where all nodes have CapabilityStateDeltas, the cost depends only on those services.
+// last call. The cost depends only on those services.
 func (c *Cluster) PublishChanges(s State, changed []string) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -71,7 +71,7 @@ func (p *publisher) republish() error {
 func (p *publisher) publishDelta(s State, changed []string) bool {
 	current := p.current()
 	worthwhile := len(s.Services) >= minDeltaServices && len(changed) <= len(s.Services)/2
-	if !worthwhile || p.failed || !current.sameShape(s) || !p.replicator.PeersReadDeltas() {
+	if !worthwhile || p.failed || !current.sameShape(s) {
 		return false
 	}
 	head, _ := p.replicator.Head(p.self)

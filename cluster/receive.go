@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -90,14 +89,15 @@ func (c *Cluster) handle(in inbound) {
 		return
 	}
 	key := c.ids.KeyOf(m.From)
-	self := m.Receiver(c.s.Self, cmp.Or(m.Incarnation, c.replicator.Incarnation))
+	self := m.Receiver(c.s.Self, m.Incarnation)
 	c.unlocked(func() {
 		m.Authenticated = key == "" || c.ids.Verify(key, identity.DomainMessage, m.Signature, self, in.bytes[:m.Signed])
 	})
 	if c.replicator.Peers[m.From] != p { // removed meanwhile
 		return
 	}
-	if m.Authenticated && m.Incarnation != 0 && m.Incarnation != c.replicator.Incarnation {
+	isSignedKeyChange := m.Kind == message.KeyChange && m.Signature != nil
+	if m.Authenticated && isSignedKeyChange && m.Incarnation != c.replicator.Incarnation {
 		// The sender has not noticed the restart and will try again, or this is a replay.
 		c.events.Log(slog.LevelInfo, "cluster key change for another run of this node", "asked_by", m.From)
 		return

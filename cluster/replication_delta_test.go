@@ -29,7 +29,7 @@ type author struct {
 }
 
 func newPublisher(m *member) *author {
-	p := &author{member: m, state: State{Capabilities: Capabilities(), Services: map[string]ServiceState{}}}
+	p := &author{member: m, state: State{Services: map[string]ServiceState{}}}
 	for i := range 2 * minDeltaServices {
 		p.state.Services["s"+strconv.Itoa(i)] = ServiceState{Of: 1}
 	}
@@ -192,29 +192,6 @@ func TestRestartDiscardsEarlierDeltas(t *testing.T) {
 		n0 = newPublisher(n0.restartWithState())
 		n0.change("s2")
 		w.within(gossipTimeout, "the new state arrives", all(peers, n0.knownTo))
-	})
-}
-
-func TestPeerWithoutDeltasGetsWholeStates(t *testing.T) {
-	withDeltas(t, func(w *world, n0 *author, peers []*member) {
-		n0.change("s1")
-		n0.wantDeltas("n0", 1)
-		w.publish(peers[0], 1) // without capabilities
-		w.pass(10 * time.Millisecond)
-		peers[0].wantDeltas("n0", 0)
-		n0.change("s2")
-		n0.wantDeltas("n0", 0)
-		w.within(time.Second, "the state arrives", all(peers, n0.knownTo))
-	})
-}
-
-func TestNewSyncRoundIsAnsweredWithAWholeState(t *testing.T) {
-	withDeltas(t, func(_ *world, n0 *author, _ []*member) {
-		for _, want := range []int{0, 1} { // the second hello repeats the first
-			n0.change("s1")
-			n0.inject("n1", &message.Message{Kind: message.Hello, Nonce: 7})
-			n0.wantDeltas("n0", want)
-		}
 	})
 }
 

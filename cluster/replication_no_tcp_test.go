@@ -38,7 +38,7 @@ func (m *member) keepAsking(node string) {
 
 // stateOfSize returns a state whose services compress to about 40 bytes each.
 func stateOfSize(services, load int) State {
-	s := State{Site: "a", Version: "1", Digest: "d", Load: load, Services: map[string]ServiceState{}, Capabilities: Capabilities()}
+	s := State{Site: "a", Version: "1", Digest: "d", Load: load, Services: map[string]ServiceState{}}
 	for i := range services {
 		sum := sha256.Sum256([]byte(strconv.Itoa(i)))
 		s.Services[hex.EncodeToString(sum[:])] = ready("")
@@ -129,33 +129,6 @@ func TestLeaveNeedsNoTCP(t *testing.T) {
 	})
 }
 
-func TestLargeStateReachesAnOlderRelease(t *testing.T) {
-	onlyDatagrams := memnet.Path{CutStreams: true, MTU: 1 << 16} // The path lets IP fragments pass.
-	for name, tt := range map[string]struct {
-		path  memnet.Path
-		burst time.Duration // of loss, from the change on
-		limit time.Duration
-	}{
-		"over TCP":                 {limit: 10 * time.Millisecond},
-		"as one datagram":          {path: onlyDatagrams, limit: 60 * time.Millisecond},
-		"after that has been lost": {path: onlyDatagrams, burst: 70 * time.Millisecond, limit: 200 * time.Millisecond},
-	} {
-		t.Run(name, func(t *testing.T) {
-			inWorld(t, 2, func(w *world) {
-				list := w.whole(func(s *Settings) { s.hiddenFeatures = v08.hiddenFeatures() })
-				w.net.SetAll(memnet.Path{Cut: true})
-				if tt.burst == 0 {
-					w.net.SetAll(tt.path)
-				}
-				w.must(list[0].Publish(stateOfSize(200, 2)))
-				w.pass(tt.burst)
-				w.net.SetAll(tt.path)
-				w.awaitLoad(tt.limit, list, 2)
-			})
-		})
-	}
-}
-
 // The peer answers pings, so nothing else shows that the fragments are lost. The transfer must give way to TCP.
 func TestTransferWithoutReceiptsEnds(t *testing.T) {
 	inCluster(t, 2, func(w *world, list []*member) {
@@ -166,5 +139,18 @@ func TestTransferWithoutReceiptsEnds(t *testing.T) {
 			defer list[0].mu.Unlock()
 			return list[0].replicator.Peers["n1"].Streams > 0
 		})
+	})
+}
+
+// The next run has none of the fragments that the earlier one has confirmed, so the transfer must begin again.
+func TestRestartEndsATransfer(t *testing.T) {
+	inWorld(t, 2, func(w *world) {
+		list := w.whole(withKeys(t))
+		w.net.SetAll(memnet.Path{Delay: 2 * time.Millisecond})
+		w.must(list[0].Publish(stateOfSize(MaxServices, 2)))
+		w.pass(5 * time.Millisecond) // One window of fragments is confirmed.
+		n1 := list[1].restartWithState()
+		w.publish(n1, 1)
+		w.within(300*time.Millisecond, "the state arrives", func() bool { return n1.see("n0").State != nil })
 	})
 }

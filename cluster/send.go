@@ -21,8 +21,6 @@ const (
 	startSpread = 2 * time.Millisecond
 	// maxStreams limits the slow connections to a peer, whose transport.Gate must also have room for requests and answers.
 	maxStreams = 2
-	// maxDatagram leaves room for memberlist's headers within the 64 KiB of a UDP datagram.
-	maxDatagram = 63 << 10
 )
 
 func (c *Cluster) startWorker(p *replication.Peer) {
@@ -102,17 +100,14 @@ func (c *Cluster) flush(ctx context.Context, p *replication.Peer) {
 		c.mu.Unlock()
 		return
 	}
-	prefersTCP := p.NeedsTCP(now) || (len(b) > c.replicator.PacketLimit() && p.MayHaveRolledBack(now))
+	prefersTCP := p.NeedsTCP(now)
 	c.mu.Unlock()
-	var sent bool
 	if prefersTCP {
-		sent = c.sendStreamInTime(p, to, b) || c.sendPackets(ctx, p, to, b)
-	} else {
-		sent = c.sendPackets(ctx, p, to, b) || c.sendStreamInTime(p, to, b)
-	}
-	if !sent && len(b) <= maxDatagram {
-		// Releases that read no fragments do read a datagram that IP has fragmented, although some networks drop it.
-		_ = c.list.SendBestEffort(to, b) // Repeats and digests repair a loss.
+		if !c.sendStreamInTime(p, to, b) {
+			c.sendPackets(ctx, p, to, b)
+		}
+	} else if !c.sendPackets(ctx, p, to, b) {
+		c.sendStreamInTime(p, to, b)
 	}
 }
 
@@ -134,7 +129,7 @@ func (c *Cluster) sendPackets(ctx context.Context, p *replication.Peer, to *memb
 		c.recordSendError(p, c.list.SendBestEffort(to, b))
 		return true
 	}
-	return c.readsFragments(p) && c.sendFragments(ctx, p, to, b)
+	return c.isAlive(p) && c.sendFragments(ctx, p, to, b)
 }
 
 // sendStreamInTime sends a message over TCP, and reports whether that has succeeded within the timeout of a probe. A slower
@@ -164,7 +159,6 @@ func (c *Cluster) sendStreamInTime(p *replication.Peer, to *memberlist.Node, b [
 		case <-time.After(timeout):
 		}
 	})
-	p.StreamsFail = !sent
 	return sent
 }
 

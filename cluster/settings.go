@@ -88,7 +88,6 @@ type Settings struct {
 	Random rand.Source
 
 	protocolMin, protocolMax uint8 // for upgrade tests; 0 selects the defaults
-	hiddenFeatures           uint8 // for upgrade tests; the peers take this node for a release without these features
 }
 
 func (s *Settings) complete() (membership.Profile, error) {

@@ -7,8 +7,8 @@ import (
 	"rhid/cluster/internal/events"
 )
 
-// shadowSuffix is appended to the cluster's name in shadow mode. A configured name cannot contain it. Every release
-// rejects a label other than its own, so even a release without shadow mode refuses a shadow node.
+// shadowSuffix is appended to the cluster's name in shadow mode. A configured name cannot contain it. A node
+// rejects a label other than its own, so live nodes and shadow nodes refuse each other.
 const shadowSuffix = " (shadow)"
 
 // The evidence of ProblemWrongCluster between a shadow and a live node of one cluster.

@@ -46,7 +46,7 @@ type State struct {
 	// DNS is the sender's state for DNS steering, or nil if it has no DNS steering.
 	DNS *DNSState `json:"dns,omitempty"`
 
-	// Capabilities are the optional features that the sender's version supports; see Has.
+	// Capabilities are the optional features that are switched on at the sender; see Has.
 	Capabilities []string `json:"capabilities,omitempty"`
 }
 
@@ -149,10 +149,9 @@ type stateBody struct {
 	disturbed disturbedIndex
 }
 
-// IsLeaving, ReadsDeltas and NodeList implement replication.State.
-func (b *stateBody) IsLeaving() bool   { return b.Leaving != "" }
-func (b *stateBody) ReadsDeltas() bool { return b.Has(CapabilityStateDeltas) }
-func (b *stateBody) NodeList() string  { return b.Keys[nodeListKey] }
+// IsLeaving and NodeList implement replication.State.
+func (b *stateBody) IsLeaving() bool  { return b.Leaving != "" }
+func (b *stateBody) NodeList() string { return b.Keys[nodeListKey] }
 
 // differsFrom describes how two configurations differ in settings that must match. It returns "" if they do not, or b is nil.
 func (b *stateBody) differsFrom(other *State) string {

@@ -61,8 +61,7 @@ const (
 	StepRetry    AttemptStep = "retry"     // the node takes part in the next round
 )
 
-// LastAttempt returns the sender's Attempt. It returns the zero value if the sender has no part in a search, or runs a
-// version that publishes no attempts.
+// LastAttempt returns the sender's Attempt. It returns the zero value if the sender has no part in a search.
 func (s ServiceState) LastAttempt() Attempt {
 	if s.Attempt == nil {
 		return Attempt{}

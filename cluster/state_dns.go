@@ -1,12 +1,5 @@
 package cluster
 
-// CapabilityDNSRestart means that the node honours services.State.KeepsClients. It depends on
-// the configuration, so Capabilities does not list it.
-const CapabilityDNSRestart = "dns-restart"
-
-// CapabilityDNSAliases means that the node's DNS server answers for the aliases by which resolvers prove their address.
-const CapabilityDNSAliases = "dns-aliases"
-
 // DNSState is what a node publishes for DNS steering. Each node times its own hold-downs and shedding steps,
 // so all nodes derive the same answers without comparing clocks. It must not be modified once published.
 type DNSState struct {
@@ -21,7 +14,7 @@ type DNSState struct {
 	// NextShed has the keys of NameShed. It holds the shares to which the sender will step as soon as the other busy links do.
 	NextShed map[string]int `json:"next_shed,omitempty"`
 
-	// Clients is a hash of the sender's client data. It is empty until the data is loaded, and in older versions.
+	// Clients is a hash of the sender's client data. It is empty until the data is loaded.
 	Clients string `json:"clients,omitempty"`
 
 	// Missing names the nodes of the sender's site with which it has lost contact. If the sender goes silent too, this

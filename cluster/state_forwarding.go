@@ -2,9 +2,6 @@ package cluster
 
 import "net/netip"
 
-// CapabilityKeepConnections means that the node supports keep_connections and publishes ServiceState.Forwarding.
-const CapabilityKeepConnections = "keep-connections"
-
 // Forwarding is a node's part in keeping the connections of a service. It is zero without keep_connections.
 type Forwarding struct {
 	Role ChainRole `json:"role,omitempty"`

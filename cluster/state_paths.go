@@ -122,7 +122,7 @@ func (p Path) Accepts(port uint16) bool {
 		return true
 	case len(p.Unanswered) > 0:
 		return !slices.Contains(p.Unanswered, port)
-	default: // Release 0.5.0 names only the ports that it has lost.
+	default: // The sender has no verdict on the service, so it names only the ports that it has lost.
 		return len(p.LostPorts) > 0 && !slices.Contains(p.LostPorts, port)
 	}
 }

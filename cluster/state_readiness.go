@@ -6,10 +6,6 @@ import (
 	"time"
 )
 
-// CapabilityStandbyProbes means that the node sends standby probes when a peer asks for them. It depends on path
-// probes, so Capabilities does not list it.
-const CapabilityStandbyProbes = "standby-probes"
-
 // Readiness is what standby probes have shown about the sender's own host: whether it would accept a service's
 // clients. An active node has one too, for comparison. The election reads only services.State.Blocked.
 type Readiness struct {

@@ -1,7 +1,7 @@
 package cluster
 
 // SpotCheck is what an announcing node has seen of the clients of a port that no service probe tests. It serves
-// the reports, and tells a peer whether a port works at the sender. Release 0.5.0 ignores it.
+// the reports, and tells a peer whether a port works at the sender.
 //
 // The verdict ClientsUnknown means that older connections work, and that nothing shows whether a new one would.
 // ClientsCutOff means that the probes have stopped arriving at the port, and that no client's packet arrives either.

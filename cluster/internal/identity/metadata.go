@@ -14,7 +14,7 @@ type Meta struct {
 	Key         string // the node's public key
 	signature   string // covers the preceding bytes, whose count is in signed
 	signed      int
-	Features    uint8 // of this incarnation; they follow the signature, where releases up to 0.9.0 send and read nothing
+	Features    uint8 // optional, after the signature; see message.FeaturesForLastRelease
 }
 
 const metaMagic = 'R'

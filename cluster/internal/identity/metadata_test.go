@@ -23,7 +23,7 @@ func TestMeta(t *testing.T) {
 	withFeatures := signed
 	withFeatures.Features = 6
 	longest := id.SignMeta("n1", withFeatures)
-	if len(longest) > 113 || !bytes.HasPrefix(longest, full) { // Older releases verify the prefix.
+	if len(longest) > 113 || !bytes.HasPrefix(longest, full) { // The signature does not cover the features.
 		t.Errorf("%d bytes: %x", len(longest), longest)
 	}
 	for _, tt := range []struct {

@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// A record's signature is the last field of its JSON body. Older versions ignore the field, but preserve it
-// when they relay or store the record.
+// A record's signature is the last field of its JSON body, so it stays with the record when a node relays or
+// stores it.
 const (
 	signatureField = `"signature":"`
 	signatureTail  = len(signatureField) + 86 + len(`"}`) // 64 bytes in base64

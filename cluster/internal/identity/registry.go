@@ -92,7 +92,7 @@ func (r *Registry) VerifyMetadata(name string, b []byte, current string, alive b
 	case m.Key == "":
 		p.untrusted = ""
 		p.refused = true
-		return false, fmt.Errorf("%s presents no key, but %s is trusted (an older version? rhid keys trust %s)", name, KeyID([]byte(known)), name)
+		return false, fmt.Errorf("%s presents no key, but %s is trusted (rhid keys trust %s)", name, KeyID([]byte(known)), name)
 	case !r.Verify(m.Key, DomainMeta, []byte(m.signature), []byte(name), b[:m.signed]):
 		return false, fmt.Errorf("invalid signature on the metadata of %s", name)
 	case known == "":

@@ -59,12 +59,10 @@ func IsFragmentOrReceipt(b []byte) bool {
 	return len(b) > 2 && (Kind(b[2]) == Fragment || Kind(b[2]) == Receipt)
 }
 
-// The features of a hello's sender. A hello can arrive before its sender's state.
-const (
-	FeatureDeltas    = 1 // CapabilityStateDeltas
-	FeatureFragments = 2 // The sender reassembles fragments.
-	FeatureMetadata  = 4 // The sender's metadata lists its features, except FeatureDeltas, which its state gives.
-)
+// FeaturesForLastRelease are the bits by which release 0.10.0 learns that a peer reads deltas (1) and fragments (2), and lists its
+// features in its metadata (4). This version sends them in its hellos and its metadata, and tests none.
+// Delete them together with cluster.CapabilitiesForLastRelease.
+const FeaturesForLastRelease = 1 | 2 | 4
 
 // flagRepeated marks a fragment that is sent again. The receiver answers each with a receipt.
 const flagRepeated = 1
@@ -75,13 +73,13 @@ type Message struct {
 	From              string
 	Nonce             uint64
 	Sum               uint64
-	Features          uint8 // of a hello's sender
+	Features          uint8 // of a hello; see FeaturesForLastRelease
 	Clock             time.Time
 	Stamps            []record.Stamp
 	Records           []record.Record
 	Op                keyring.Op
 	Key               []byte
-	Incarnation       uint64 // of the receiver of a signed key change; releases up to 0.9.0 omit it
+	Incarnation       uint64 // of the receiver of a signed key change
 	Text              string
 	Subject, Argument string
 	Body              []byte
@@ -96,15 +94,14 @@ type Message struct {
 }
 
 // NeedsSignature reports whether the sender must sign. Records are signed by their origin,
-// but a TTL comes from the sender. Every new kind must be signed, because releases up to 0.9.0 report an unsigned message
-// of a kind that they do not know as a forgery, and a peer can go back to such a release while a message is on its way.
+// but a TTL comes from the sender. Fragments are parts of a message that is verified whole.
 func (m *Message) NeedsSignature() bool {
 	switch m.Kind {
 	case Records:
 		return slices.ContainsFunc(m.Records, func(r record.Record) bool { return r.TTL.Bounded })
 	case Digest:
 		return m.Nonce != 0
-	case Hello, Want, Notice:
+	case Hello, Want, Notice, Fragment, Receipt:
 		return false
 	default:
 		return true
@@ -166,7 +163,7 @@ func (m *Message) fields(w *wire.Codec) {
 	case Hello:
 		w.Uvarint(&m.Nonce)
 		w.Uvarint(&m.Sum)
-		if m.Features != 0 || (w.Decoding && len(w.Buf) > 0) { // older versions omit it
+		if m.Features != 0 || (w.Decoding && len(w.Buf) > 0) { // optional, so that the next release can leave it out
 			wire.Byte(w, &m.Features)
 		}
 	case Same:

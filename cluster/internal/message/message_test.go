@@ -23,7 +23,7 @@ func samples() []*Message {
 				Body: []byte{1}, TTL: record.TTL{Bounded: true, Left: 90 * time.Second, Estimated: true}},
 		}},
 		{Kind: Digest, From: "n2", Nonce: 1 << 63, Clock: time.UnixMilli(-5), Stamps: []record.Stamp{st, st}},
-		{Kind: Hello, From: "n3", Nonce: 5, Sum: 1<<64 - 1, Features: FeatureDeltas},
+		{Kind: Hello, From: "n3", Nonce: 5, Sum: 1<<64 - 1, Features: FeaturesForLastRelease},
 		{Kind: Same, From: "n3", Nonce: 5, Clock: time.UnixMilli(1)},
 		{Kind: Want, From: "n3", Stamps: []record.Stamp{st}},
 		{Kind: Notice, From: "n3", Stamps: []record.Stamp{st}},
@@ -56,7 +56,7 @@ func TestMessages(t *testing.T) {
 		if got, err = Decode(append(b, 1, 2, 3), 1, 1); err != nil || !cmp.Equal(m, got, messageOptions) {
 			t.Errorf("kind %d with more behind it: %v", m.Kind, err)
 		}
-		m.Features = 0 // as an older version sends it
+		m.Features = 0
 		b = m.Encode(1)
 		if got, err = Decode(b, 1, 1); err != nil || !cmp.Equal(m, got, messageOptions) {
 			t.Errorf("kind %d without optional fields: %v", m.Kind, err)

@@ -3,7 +3,6 @@ package replication
 import (
 	"errors"
 	"fmt"
-	"log/slog"
 	"time"
 
 	"rhid/cluster/internal/record"
@@ -108,25 +107,4 @@ func (x *Replicator) PublishDelta(delta Delta, text []byte) error {
 		p.queueStateAfter(x.self, head)
 	}
 	return nil
-}
-
-// PeersReadDeltas reports whether every peer can apply deltas. A peer that is down is judged by its last state, because
-// other nodes may still relay records to it.
-func (x *Replicator) PeersReadDeltas() bool {
-	for name, p := range x.Peers {
-		if s := x.StateOf(name); (s == nil && p.mayRead()) || (s != nil && !s.ReadsDeltas()) {
-			return false
-		}
-	}
-	return true
-}
-
-// compactDeltas replaces this node's deltas, if it has any, by a whole state.
-func (x *Replicator) compactDeltas() {
-	if _, deltas := x.Head(x.self); deltas > 0 && !x.compactFailed {
-		if err := x.Republish(); err != nil {
-			x.compactFailed = true
-			x.Events.Log(slog.LevelError, "cluster state not published", "error", err)
-		}
-	}
 }

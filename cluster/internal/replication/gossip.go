@@ -105,16 +105,15 @@ func (r repeats) schedule(key record.Key, fitsPacket bool, now time.Time) {
 }
 
 // sendRepeats sends the repeats and reminders that are due. A record that exceeds a packet needs no repeats, because receipts
-// or TCP confirm it. An older release that TCP does not reach gets the record each time: its own failing connections hold
-// back its requests, so a reminder would not help.
+// or TCP confirm it.
 func (x *Replicator) sendRepeats(now time.Time) {
 	for key, r := range x.repeats {
 		if now.Before(r.due) {
 			continue
 		}
 		isReminder := r.done >= packetRepeats
-		for _, p := range x.Peers {
-			if (r.fitsPacket && !isReminder) || (p.StreamsFail && !p.ReadsFragments()) {
+		if r.fitsPacket && !isReminder {
+			for _, p := range x.Peers {
 				p.queueRecord(key)
 			}
 		}

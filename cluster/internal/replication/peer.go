@@ -21,9 +21,8 @@ type Peer struct {
 	Skew      time.Duration // its wall clock minus this node's
 	Rejection string        // why it rejects this node; empty if it does not
 
-	Requesting  bool // A message of QueueMessage is on its way over TCP, and the next one must wait.
-	Streams     int  // the number of other messages that are on their way over TCP
-	StreamsFail bool // The last of those has failed, or was late.
+	Requesting bool // A message of QueueMessage is on its way over TCP, and the next one must wait.
+	Streams    int  // the number of other messages that are on their way over TCP
 
 	Assembly message.Assembly      // of the fragments that it sends
 	Receipts chan *message.Message // its receipts for the fragments that this node sends
@@ -35,9 +34,7 @@ type Peer struct {
 	pendingTTLs       map[record.Key]bool // intents whose TTL it has yet to report
 	helloReceivedAt   time.Time           // its last hello, which is not signed
 	helloSentAt       time.Time
-	hellos            int    // hellos sent to it since the synchronisation began
-	round             uint64 // nonce of its last hello
-	olderHello        olderHello
+	hellos            int            // hellos sent to it since the synchronisation began
 	stateSent         record.Version // of this node's whole state, as last sent to it
 	stateSentAt       time.Time
 	out               outbox

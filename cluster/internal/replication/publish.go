@@ -29,7 +29,6 @@ func (x *Replicator) PublishState(state State, text []byte) error {
 		return err
 	}
 	x.ownText = text
-	x.compactFailed = false
 	return nil
 }
 

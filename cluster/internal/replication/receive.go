@@ -43,14 +43,7 @@ func (x *Replicator) Receive(p *Peer, m *message.Message, now time.Time) {
 }
 
 func (x *Replicator) handleHello(p *Peer, m *message.Message, now time.Time) {
-	// A new nonce may mean that the peer has restarted with an older version, and its hello can overtake the notice of
-	// the restart. Such a peer cannot apply deltas, and must not settle on an outdated state, so it needs a whole state.
-	if m.Nonce != p.round && m.Features&message.FeatureDeltas == 0 {
-		x.compactDeltas()
-	}
 	p.helloReceivedAt = now
-	p.recordFeatures(m, now)
-	p.round = m.Nonce
 	p.out.hellosToAnswer = slices.DeleteFunc(p.out.hellosToAnswer, func(old *message.Message) bool { return old.Nonce == m.Nonce })
 	if len(p.out.hellosToAnswer) < maxQueuedMessages {
 		p.out.hellosToAnswer = append(p.out.hellosToAnswer, m)

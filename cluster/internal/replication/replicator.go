@@ -23,7 +23,6 @@ const gossipMult = 3
 type State interface {
 	// IsLeaving reports whether this is the last state of a node that leaves gracefully.
 	IsLeaving() bool
-	ReadsDeltas() bool
 	// NodeList is a digest of the nodes in its configuration.
 	NodeList() string
 	// Apply returns the state that follows.
@@ -46,9 +45,6 @@ type Settings struct {
 	Random  *rand.Rand
 	Wall    func() time.Time
 	Starts  uint64 // how often this node has started, including this start
-
-	// HiddenFeatures are left out of this node's hellos and metadata, as older releases do.
-	HiddenFeatures uint8
 
 	// Parse reads the body of a state, a delta or an intent. It runs within Unlocked.
 	Parse func(r *record.Record, text []byte) (any, error)
@@ -78,18 +74,17 @@ type Replicator struct {
 	Sync  *Sync
 	Queue *memberlist.TransmitLimitedQueue
 
-	sequence      uint64
-	transfers     uint64 // the number of the last message that was sent as fragments
-	ownText       []byte // JSON of the state that was published last; nil after a delta
-	compactFailed bool   // the deltas add up to a state that is too large; retrying is futile
-	ownReport     *PeerReport
-	reportedAt    time.Time
-	refutedAt     time.Time
-	refutes       int       // in the last minute
-	verifiedAt    time.Time // last TTL comparison with a peer
-	repeats       repeats
-	notices       map[record.Key]record.Stamp // relayed records that the peers have yet to be told of
-	missing       map[record.Key]missingRecord
+	sequence   uint64
+	transfers  uint64 // the number of the last message that was sent as fragments
+	ownText    []byte // JSON of the state that was published last; nil after a delta
+	ownReport  *PeerReport
+	reportedAt time.Time
+	refutedAt  time.Time
+	refutes    int       // in the last minute
+	verifiedAt time.Time // last TTL comparison with a peer
+	repeats    repeats
+	notices    map[record.Key]record.Stamp // relayed records that the peers have yet to be told of
+	missing    map[record.Key]missingRecord
 }
 
 // New returns a Replicator without peers.
@@ -161,9 +156,6 @@ func (x *Replicator) Step(now time.Time) {
 	x.sendRepeats(now)
 	x.Sync.sendHellos(now)
 	x.verifyTTLs(now)
-	if !x.PeersReadDeltas() {
-		x.compactDeltas()
-	}
 }
 
 // HasLeft implements membership.Gossip.

@@ -19,10 +19,9 @@ type number struct {
 	Previous uint64
 }
 
-func (number) IsLeaving() bool   { return false }
-func (number) ReadsDeltas() bool { return true }
-func (number) NodeList() string  { return "" }
-func (n number) Base() uint64    { return n.Previous }
+func (number) IsLeaving() bool  { return false }
+func (number) NodeList() string { return "" }
+func (n number) Base() uint64   { return n.Previous }
 
 func (n number) Apply(d Delta) (State, error) { return number{Value: n.Value + d.(number).Value}, nil }
 

@@ -61,11 +61,7 @@ func (x *Replicator) dequeue(p *Peer, now time.Time) *message.Message {
 }
 
 func (x *Replicator) hello() *message.Message {
-	m := &message.Message{Kind: message.Hello, Nonce: x.Sync.nonce, Sum: x.Store.Sum(), Features: x.features()}
-	if own := x.StateOf(x.self); own != nil && own.ReadsDeltas() {
-		m.Features |= message.FeatureDeltas
-	}
-	return m
+	return &message.Message{Kind: message.Hello, Nonce: x.Sync.nonce, Sum: x.Store.Sum(), Features: message.FeaturesForLastRelease}
 }
 
 // batch dequeues records into one message, up to batchBytes unless a single record is larger.

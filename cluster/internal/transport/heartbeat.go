@@ -8,7 +8,7 @@ import (
 // arrivals are the times at which a source's latest packets were read.
 type arrivals struct{ packet, heartbeat time.Time }
 
-// SendHeartbeat sends an empty UDP packet, which older versions ignore.
+// SendHeartbeat sends an empty UDP packet.
 func (t *Transport) SendHeartbeat(to netip.AddrPort) {
 	_ = t.send(nil, to) // best effort
 }

@@ -43,7 +43,7 @@ func testRemoveAndAdd(d *dc) {
 	d.observe(time.Second)
 	d.want("atm", "a1 a2 a1")
 	d.wantOnlyATMMoved(loads)
-	if added := d.status("b1").Cluster.Nodes[0]; !slices.Contains(added.Capabilities, cluster.CapabilityNodeTag) {
+	if added := d.status("b1").Cluster.Nodes[0]; !slices.Contains(added.Capabilities, cluster.CapabilityPathProbes) {
 		d.t.Errorf("b1 shows the capabilities %v for %s", added.Capabilities, added.Name)
 	}
 }
