@@ -1,0 +1,1 @@
+checks: {spare: {type: interface, device: lo}}
