@@ -82,7 +82,7 @@ test-all: check-root ## every part that test-parts lists, also after a failure, 
 test-parts: ## list the parts of test-all; each is a target
 	@printf '%s\n' $(PARTS)
 
-test-release: check-root ## before a release: older releases, other routing daemons, other kernels, containerlab (needs root)
+test-release: check-root ## before a release: MySQL 8, signing, other routing daemons, other kernels, containerlab (needs root)
 	@$(RUN_PARTS) labs-release interop test-kernels test-containerlab
 
 unit: ## tables and scripts, no root needed
@@ -126,15 +126,15 @@ labs-alone-routing: ## one at a time: tight bounds of BGP, BFD, OSPF, planned mo
 labs-alone-clients: ## one at a time: tight bounds of failing clients and servers (needs root)
 labs-alone-others: ## one at a time: the other tight bounds, and whatever loads the machine (needs root)
 labs-week: ## a week of the reference deployment (needs root)
-labs-release: ## older releases, MySQL 8 (RHID_MYSQLD, or through micromamba), signing (needs root)
+labs-release: ## MySQL 8 (RHID_MYSQLD, or through micromamba), signing (needs root)
 $(LAB_PARTS) labs-release: labs-%: build check-root
 	@scripts/install-test-deps.sh
 	@$(TIER) $* -timeout $(INTEGRATION_TIMEOUT) $(TESTFLAGS)
 
-compat: build check-root ## the fixtures of every release; rolling upgrade from the last one, and rollback (needs root)
+compat: build check-root ## the stored state of every release; rolling upgrade from the last one, and rollback (needs root)
 	@scripts/install-test-deps.sh
 	@scripts/run-unit.sh fixtures -timeout $(UNIT_TIMEOUT)
-	@$(TIER) compat -v -timeout $(UNIT_TIMEOUT)
+	@$(TIER) compat -v -timeout $(INTEGRATION_TIMEOUT)
 
 interop: build check-root ## FRR and BIRD of Debian 11, 12 and 13, as a table, and newer HAProxy; INTEROP_RUN=regexp (needs root)
 	@scripts/install-test-deps.sh
@@ -154,7 +154,7 @@ measure: build check-root ## figures of real routers, as tables; RHID_RUNS=N, RH
 # Each step has its own deadline, so SOAK_TIME bounds the run. See maintainers/soak.md.
 soak: build check-root ## seeded faults on two-dc; SOAK_TIME=1h, SOAK_SEED=N, SOAK_FAULTS=regexp (needs root)
 	@scripts/install-test-deps.sh
-	@scripts/build-release.sh --all >/dev/null
+	@scripts/build-release.sh >/dev/null
 	RHID_BIN='$(abspath $(BIN))/rhid' $(GO) test -tags integration,soak -vet=off -count=1 -v -timeout 0 \
 	  -exec '$(CURDIR)/scripts/in-namespace.sh' -run '^TestSoak' ./internal/test/e2e/twodc
 

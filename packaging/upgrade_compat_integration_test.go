@@ -19,14 +19,10 @@ services:
   - {name: web, vips: [10.255.0.1/32], via: [kernel], check: {type: exec, command: [/bin/true]}}
 `
 
+// TestDebUpgradesRunningRelease installs this tree's .deb over that of the latest release, while its daemon announces a VIP.
 func TestDebUpgradesRunningRelease(t *testing.T) {
-	testDebUpgrade(t, lab.LatestRelease)
-}
-
-// testDebUpgrade installs this tree's .deb over that of a release, while its daemon announces a VIP.
-func testDebUpgrade(t *testing.T, commit string) {
 	deb := testfile.Only(t, filepath.Join(hostlab.BuildPackages(t, "package"), "*.deb"))
-	h := hostlab.StartHosts(t, hostlab.BuildReleasedDeb(t, commit), upgradeConfig, 1)[0]
+	h := hostlab.StartHosts(t, hostlab.BuildReleasedDeb(t, lab.LatestRelease), upgradeConfig, 1)[0]
 	property := func(name string) string { return h.Run("systemctl show --value rhid --property " + name) }
 	routes := func() string {
 		return h.Run("ip -o address show to 10.255.0.1/32; ip route show table all 10.255.0.1/32")
@@ -49,9 +45,6 @@ func testDebUpgrade(t *testing.T, commit string) {
 	if got := property("ExecStopPost"); !strings.Contains(got, "path=/usr/libexec/rhid/stop-post ") {
 		t.Errorf("ExecStopPost is %s", got)
 	}
-	if left := h.Run("find /usr/share/doc/rhid -name '*.keys' -o -name '*.pw'"); left != "" {
-		t.Errorf("the upgrade left secrets:\n%s", left)
-	}
 
 	// crash kills the daemon and returns the routes that are left. Without the marker of the first election,
 	// stop-post must not leave them to a restart. Restart=no keeps the next process from hiding the result.
@@ -72,10 +65,6 @@ func testDebUpgrade(t *testing.T, commit string) {
 	}
 	if left := crash(""); left != "" {
 		t.Errorf("a crash of the new daemon left\n%s", left)
-	}
-	start()
-	if left := crash("ExecStopPost=\nExecStopPost=/usr/lib/rhid/stop-post\n"); left != "" {
-		t.Errorf("a crash under a drop-in with the old path left\n%s", left)
 	}
 	start()
 	if crash("ExecStopPost=\n") == "" {

@@ -1,25 +1,12 @@
 #!/usr/bin/env bash
 # build-release.sh [COMMIT]: build rhid as it was at a released commit and print the path of
 # the binary. It is cached in bin/releases/COMMIT. The default is the latest release.
-# build-release.sh --all: the same for every release that tests use. Run it before tests whose
-# network namespace cannot download modules.
+# Run it before tests whose network namespace cannot download modules.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-# releases PREFIX: print the values of the lab package's constants PREFIXRelease.
-releases() {
-	find internal -path '*/lab/release.go' -exec sed -nE "s/^\s*$1Release += \"([0-9a-f]+)\"\$/\1/p" {} + | grep . ||
-		{ echo "build-release: lab/release.go names no release" >&2; return 1; }
-}
-
-if [ "${1:-}" = --all ]; then
-	commits=$(releases '\w+')
-	for commit in $commits; do
-		scripts/build-release.sh "$commit"
-	done
-	exit
-fi
-commit=${1:-$(releases Latest)}
+commit=${1:-$(sed -nE 's/^const LatestRelease = "([0-9a-f]+)"$/\1/p' internal/test/lab/release.go)}
+[ -n "$commit" ] || { echo "build-release: lab/release.go names no release" >&2; exit 1; }
 dir=$PWD/bin/releases/$commit
 mkdir -p "$dir"
 

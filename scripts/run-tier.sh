@@ -9,7 +9,7 @@
 #                *_alone_integration_test.go, one test at a time: tight bounds, and whatever loads the machine
 #   week         *_week_integration_test.go: the reference deployment's week, with nothing beside it
 #   compat       *_compat_integration_test.go: this tree beside the latest release
-#   release      *_release_integration_test.go: older releases, MySQL 8 and the release's files, one test at a time
+#   release      *_release_integration_test.go: MySQL 8 and the files of `make release`, one test at a time
 #   measure      *_measure_integration_test.go and the files of "alone", one test at a time,
 #                with a table of the figures. RHID_RUNS is the repetition count (default 10),
 #                and RHID_FULL=1 adds the long forms.
@@ -72,8 +72,7 @@ mapfile -t pkgs <<<"$pkgs"
 test=("${GO:-go}" test -tags integration -vet=off) # make lint runs vet
 "${test[@]}" -exec true "${pkgs[@]}" >/dev/null 2>&1 || true # what does not compile is reported below
 case $tier in
-smoke | core) ;;
-release | measure) scripts/build-release.sh --all >/dev/null ;;
+smoke | core | release) ;;
 *) scripts/build-release.sh >/dev/null ;;
 esac
 if [ "$tier" = release ] && [ -z "${RHID_MYSQLD:-}" ] && command -v micromamba >/dev/null; then # Debian has no MySQL 8

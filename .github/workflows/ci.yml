@@ -46,7 +46,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
-          fetch-depth: 0 # the compatibility tests build earlier releases
+          fetch-depth: 0 # the compatibility tests build the latest release
       - name: Trust the checkout
         run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/cache@v5

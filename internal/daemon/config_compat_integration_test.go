@@ -13,16 +13,12 @@ import (
 )
 
 // During an upgrade, `config diff` sends the resolved text to a daemon that refuses unknown keys.
-// A new key that fails this test needs a `since` tag.
+// That text must therefore leave out a new key that has its default.
 func TestResolvedExamplesLoadInTheRelease(t *testing.T) {
 	t.Parallel()
-	testResolvedExamplesLoad(t, lab.LatestRelease)
-}
-
-func testResolvedExamplesLoad(t *testing.T, release string) {
-	released := lab.BuildRelease(t, release)
+	released := lab.BuildRelease(t, lab.LatestRelease)
 	fixtures := t.TempDir()
-	if err := lab.CopyFixtures(release, fixtures); err != nil {
+	if err := lab.CopyFixtures(lab.LatestRelease, fixtures); err != nil {
 		t.Fatal(err)
 	}
 	examples, err := filepath.Glob(fixtures + "/examples/*.yaml")

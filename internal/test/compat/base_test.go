@@ -15,15 +15,14 @@ func baseCases() []struct{ name, delay string } {
 	return []struct{ name, delay string }{{"current", "2s"}, {"stale", "3s"}}
 }
 
-// TestFetchedBase gives this tree's CLI the files that a release has fetched, and the replies of that release's agents.
+// TestFetchedBase gives this tree's CLI the files that the latest release has fetched, and the replies of that release's agents.
 // It must roll out the current files and advance their base, and refuse the stale ones.
 func TestFetchedBase(t *testing.T) {
 	if recording() { // TestRolloutAgent has recorded it
 		return
 	}
 	t.Parallel()
-	forEachRelease(t, "base", func(t *testing.T, dir string) {
-		t.Parallel()
+	withLatestRelease(t, "base", func(t *testing.T, dir string) {
 		rollOutFetched(t, dir, func(c rolloutCase, source, dir string) {
 			session := readSession(t, dir)
 			runRollout(t, binary(t), c, source, dir, func(node string, ssh invocation) { replayReplies(t, dir, session, node, ssh) })

@@ -99,7 +99,7 @@ func newClusterFrom(t *testing.T, configTemplate string, size int) *testCluster 
 	for _, n := range c.nodes {
 		var text strings.Builder
 		check(t, config.Execute(&text, map[string]any{
-			"Dir": n.Dir, "Nodes": c.nodes, "Router": settings.Address, "Release": *recordCommit,
+			"Dir": n.Dir, "Nodes": c.nodes, "Router": settings.Address,
 			"Server": server.Listener.Addr(), "VaultServer": c.vaultServer.Listener.Addr(),
 		}))
 		writeFile(t, n.Dir+"/rhid.yaml", text.String())

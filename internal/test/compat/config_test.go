@@ -12,11 +12,24 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// TestExampleConfigurations checks that each is still accepted and resolves to the same
+// TestExamplesLoad covers the example files of every release.
+func TestExamplesLoad(t *testing.T) {
+	if recording() { // TestExampleConfigurations records them
+		return
+	}
+	t.Parallel()
+	forEachRelease(t, "examples", func(t *testing.T, dir string) {
+		for _, file := range glob(t, dir+"/*.yaml") {
+			mustRun(t, "config check --no-files "+file)
+		}
+	})
+}
+
+// TestExampleConfigurations checks that the latest release's examples resolve to the same
 // values, which covers the defaults that are computed from other keys.
 func TestExampleConfigurations(t *testing.T) {
 	t.Parallel()
-	forEachRelease(t, "examples", func(t *testing.T, dir string) {
+	withLatestRelease(t, "examples", func(t *testing.T, dir string) {
 		if recording() {
 			copyDir(t, sourceDir()+"/packaging/examples", dir)
 			writeFile(t, dir+"/reference.yaml", readManual(t, "reference.yaml"))
@@ -27,7 +40,6 @@ func TestExampleConfigurations(t *testing.T) {
 		for _, file := range glob(t, dir+"/*.yaml") {
 			var example struct{ Nodes []struct{ Name string } }
 			check(t, yaml.Unmarshal([]byte(readFile(t, file)), &example))
-			mustRun(t, "config check --no-files "+file)
 			var resolved map[string]any
 			check(t, yaml.Unmarshal([]byte(mustRun(t, "config show --node "+example.Nodes[0].Name+" "+file)), &resolved))
 			if services, ok := resolved["services"].([]any); ok {
@@ -54,7 +66,7 @@ func TestConfigurationKeys(t *testing.T) {
 	check(t, json.Unmarshal([]byte(mustRun(t, "config schema")), &root))
 	w := schemaWalker{definitions: root.Definitions, facts: facts{}}
 	w.walk("", &root, nil)
-	forEachRelease(t, "config-keys.txt", w.facts.verify)
+	withLatestRelease(t, "config-keys.txt", w.facts.verify)
 }
 
 // schema is the subset of JSON Schema that describes keys, types and defaults.

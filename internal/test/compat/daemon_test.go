@@ -38,7 +38,7 @@ func TestConfirmedRemovals(t *testing.T) {
 	f.addf("without a confirmation: %d services", len(n.status().Services))
 	maps.Copy(f, n.observeCommands("reload --yes $SOCKET"))
 	waitFor(t, "the service to be removed", func() bool { return len(n.status().Services) == 3 })
-	forEachRelease(t, "removals.txt", f.verify)
+	withLatestRelease(t, "removals.txt", f.verify)
 }
 
 // verifyInterfaces checks the metrics, and the routes and commands that are listed in
@@ -52,17 +52,7 @@ func (n *node) verifyInterfaces(prefix string) {
 		{"routes.txt", func() facts { return n.observeRoutes(readLines(n.t, "testdata/"+prefix+"routes.in")...) }},
 		{"commands.txt", func() facts { return n.observeCommands(readLines(n.t, "testdata/"+prefix+"commands.in")...) }},
 	} {
-		// An observation can run dozens of commands, so the last one is reused if it satisfies the next release too.
-		var last facts
-		forEachRelease(n.t, prefix+part.fixture, func(t *testing.T, path string) {
-			if last != nil && len(last.missing(readLines(t, path))) == 0 {
-				return
-			}
-			verifyEventually(t, path, func() facts {
-				last = part.observe()
-				return maps.Clone(last)
-			})
-		})
+		withLatestRelease(n.t, prefix+part.fixture, func(t *testing.T, path string) { verifyEventually(t, path, part.observe) })
 	}
 }
 
@@ -113,7 +103,7 @@ func (n *node) observeMetrics() facts {
 	}
 	// Some metrics need BFD or a stuck route. The web package tests that the manual lists
 	// exactly the metrics that exist.
-	for _, name := range metricName.FindAllString(readMetricsPage(n.t), -1) {
+	for _, name := range metricName.FindAllString(readManual(n.t, "reference/metrics.md"), -1) {
 		f.addf("%s is documented", name)
 	}
 	return f

@@ -1,15 +1,20 @@
 package compat
 
 import (
+	"errors"
 	"go/ast"
 	"go/constant"
 	"go/types"
+	"os"
 	"path"
 	"reflect"
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
+
+	"golang.org/x/tools/go/packages"
 )
 
 // These tests read the source for what a short run does not show: rare alarms, optional
@@ -17,25 +22,48 @@ import (
 
 var (
 	alarmConstant = regexp.MustCompile(`^(Alarm|Problem)[A-Z]`)
-	// Not an interface of rhid: the output of routers, and the data of the page's own script.
-	foreignJSON = regexp.MustCompile(`/(lab|readback|web)\b`)
+	// Not an interface of rhid: the output of routers, the data of the page's own script, and the tools for tests and releases.
+	foreignJSON = regexp.MustCompile(`/(packaging|readback|test|web)\b`)
 )
 
+var loadPackages = sync.OnceValues(func() ([]*packages.Package, error) {
+	loaded, err := packages.Load(&packages.Config{
+		Mode: packages.LoadSyntax, Dir: sourceDir(),
+		BuildFlags: []string{"-trimpath", "-buildvcs=false"}, Env: append(os.Environ(), "CGO_ENABLED=0"),
+	}, "./...")
+	for _, pkg := range loaded {
+		for _, problem := range pkg.Errors {
+			err = errors.Join(err, problem)
+		}
+	}
+	return loaded, err
+})
+
+func sourcePackages(t *testing.T) []*packages.Package {
+	t.Helper()
+	loaded, err := loadPackages()
+	check(t, err)
+	return loaded
+}
+
+// TestAlarmCodes wants a use of each code that the release both raises and documents.
 func TestAlarmCodes(t *testing.T) {
 	t.Parallel()
 	used := facts{}
+	manual := readManual(t, "reference/alarms.md")
 	for _, pkg := range sourcePackages(t) {
 		for _, object := range pkg.TypesInfo.Uses {
 			c, ok := object.(*types.Const)
 			if !ok || c.Val().Kind() != constant.String {
 				continue
 			}
-			if !recording() || alarmConstant.MatchString(c.Name()) {
-				used[constant.StringVal(c.Val())] = true
+			code := constant.StringVal(c.Val())
+			if !recording() || (alarmConstant.MatchString(c.Name()) && strings.Contains(manual, code)) {
+				used[code] = true
 			}
 		}
 	}
-	forEachRelease(t, "alarm-codes.txt", used.verify)
+	withLatestRelease(t, "alarm-codes.txt", used.verify)
 }
 
 // TestMetricDeclarations covers the types and labels of metrics that a scrape on loopback lacks,
@@ -50,7 +78,7 @@ func TestMetricDeclarations(t *testing.T) {
 			}
 		}
 	}
-	forEachRelease(t, "metric-declarations.txt", f.verify)
+	withLatestRelease(t, "metric-declarations.txt", f.verify)
 }
 
 func addMetric(f facts, info *types.Info, call *ast.CallExpr) {
@@ -74,7 +102,7 @@ func addMetric(f facts, info *types.Info, call *ast.CallExpr) {
 func TestJSONStructs(t *testing.T) {
 	t.Parallel()
 	current := jsonStructs(t)
-	forEachRelease(t, "json-structs.txt", func(t *testing.T, file string) {
+	withLatestRelease(t, "json-structs.txt", func(t *testing.T, file string) {
 		if recording() {
 			lines := facts{}
 			for name, fields := range current {
@@ -103,11 +131,6 @@ func TestJSONStructs(t *testing.T) {
 // same package and type name, then the same type name, so that after a move an unrelated struct
 // with more fields cannot hide a loss. A renamed struct may be any.
 func successors(released string, current map[string]facts) (found []facts) {
-	// These structs have a new name, and an unrelated one has their old name.
-	renamed := map[string]string{"notify.alarm": "notify.trackedAlarm"}
-	if name, ok := renamed[path.Base(released)]; ok {
-		released = name
-	}
 	for _, suffix := range []string{released, "/" + path.Base(released), path.Ext(released), ""} {
 		for name, fields := range current {
 			if strings.HasSuffix(strings.ToLower(name), strings.ToLower(suffix)) { // a move may export it

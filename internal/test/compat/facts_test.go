@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -64,6 +65,16 @@ func forEachRelease(t *testing.T, fixture string, test func(t *testing.T, path s
 	for _, path := range fixturePaths(t, fixture) {
 		t.Run(strings.TrimPrefix(path, assembledDir+"/"), func(t *testing.T) { test(t, path) })
 	}
+}
+
+// withLatestRelease runs test with a fixture that only the latest release has, because it describes an interface and not stored state.
+func withLatestRelease(t *testing.T, fixture string, test func(t *testing.T, path string)) {
+	t.Helper()
+	if recording() {
+		forEachRelease(t, fixture, test)
+		return
+	}
+	test(t, filepath.Join(releaseDir(t, lab.LatestRelease), fixture))
 }
 
 // facts is a set of one-line statements about a version of rhid.
@@ -127,12 +138,19 @@ func (f facts) missing(want []string) []string {
 	return slices.DeleteFunc(slices.Clone(want), func(fact string) bool { return f[fact] })
 }
 
+// save writes the facts, except those that match a line of testdata/unpromised.in.
 func (f facts) save(t *testing.T, path string) {
 	t.Helper()
-	if len(f) == 0 {
+	promised := f.sorted()
+	for _, line := range readLines(t, "testdata/unpromised.in") {
+		if !strings.HasPrefix(line, "#") {
+			promised = slices.DeleteFunc(promised, regexp.MustCompile(line).MatchString)
+		}
+	}
+	if len(promised) == 0 {
 		t.Fatalf("%s: nothing was observed", path)
 	}
-	writeFile(t, path, strings.Join(f.sorted(), "\n")+"\n")
+	writeFile(t, path, strings.Join(promised, "\n")+"\n")
 }
 
 // verify fails for each fact in the file that is not in f. When recording, it writes the file.

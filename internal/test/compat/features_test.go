@@ -130,15 +130,15 @@ func TestFeatures(t *testing.T) {
 	for fact := range once {
 		named[strings.ReplaceAll(fact, c.server, "$SERVER")] = true
 	}
-	forEachRelease(t, "features/steps.txt", named.verify)
+	withLatestRelease(t, "features/steps.txt", named.verify)
 
 	writeFile(t, n.Dir+"/rhid.yaml", strings.Replace(readFile(t, n.Dir+"/rhid.yaml"), "delay: 1s", "delay: 2s", 1))
 	n.mustRun("reload --confirm 1h")
-	forEachRelease(t, "features/fields.txt", func(t *testing.T, path string) {
+	withLatestRelease(t, "features/fields.txt", func(t *testing.T, path string) {
 		verifyEventually(t, path, func() facts { return stateFields(t, n.Dir+"/state") })
 	})
 	n.kill()
-	forEachRelease(t, "features/state", func(_ *testing.T, dir string) { n.saveState(dir) })
+	withLatestRelease(t, "features/state", func(_ *testing.T, dir string) { n.saveState(dir) })
 }
 
 // awaitRest waits until both nodes are ready for every service and know of its route, and n1

@@ -14,11 +14,11 @@ var (
 func TestCommandsAndFlags(t *testing.T) {
 	t.Parallel()
 	f := facts{}
-	// The packages, the daemon and rhid rollout call the hidden commands.
-	for _, command := range []string{"", " exec-checks", " lease-guard", " man", " rollout-agent"} {
+	// During an upgrade, the release's daemon and its rhid rollout call the hidden commands.
+	for _, command := range []string{"", " exec-checks", " lease-guard", " rollout-agent"} {
 		addCommand(t, f, command)
 	}
-	forEachRelease(t, "flags.txt", f.verify)
+	withLatestRelease(t, "flags.txt", f.verify)
 }
 
 // TestSetupCommands runs the commands that need no daemon, and lists the files that they write.
@@ -29,7 +29,7 @@ func TestSetupCommands(t *testing.T) {
 	for name := range readTree(t, n.Dir) {
 		f.addf("init writes %s", name)
 	}
-	forEachRelease(t, "setup.txt", f.verify)
+	withLatestRelease(t, "setup.txt", f.verify)
 }
 
 // addCommand adds the flags in the help of a command and of its subcommands.

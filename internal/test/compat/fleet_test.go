@@ -43,7 +43,7 @@ type rolloutCase struct {
 // templateFile is a data file, which is beside the operator's configuration if that names it.
 const templateFile = "alert.tmpl"
 
-// rolloutCases use every operation and every role of the protocol. Only append to them.
+// rolloutCases use every operation and every role of the protocol.
 func rolloutCases() []rolloutCase {
 	pair := func(f *fleet) string {
 		return regexp.MustCompile(`  - \{name: n3.*\n|n3, `).ReplaceAllString(f.config, "") + "include: [checks.yaml]\n"
@@ -172,13 +172,13 @@ func (f *fleet) startAgent(h *host) *agentProcess {
 	return &agentProcess{startCommand(f.t, cmd), requests, bufio.NewReader(replies)}
 }
 
-// runCases starts the cluster. For each case that is recorded in dir, it calls rollOut with the
-// case's directory and the operator's configuration, and verifies the result on the hosts.
+// runCases starts the cluster. For each case, it calls rollOut with the
+// case's directory below dir and the operator's configuration, and verifies the result on the hosts.
 func (f *fleet) runCases(dir string, rollOut func(c rolloutCase, dir, config string)) {
 	for _, h := range f.hosts {
 		f.systemctl(h, "start rhid")
 	}
-	for _, c := range recordedCases(f.t, dir) {
+	for _, c := range rolloutCases() {
 		config := c.prepare(f)
 		f.awaitRest()
 		rollOut(c, dir+"/"+c.name, config)
@@ -189,14 +189,6 @@ func (f *fleet) runCases(dir string, rollOut func(c rolloutCase, dir, config str
 			f.t.Fatalf("rollout %q failed", c.name)
 		}
 	}
-}
-
-// recordedCases leaves out the cases that were added after a release.
-func recordedCases(t *testing.T, dir string) []rolloutCase {
-	if recording() {
-		return rolloutCases()
-	}
-	return rolloutCases()[:len(glob(t, dir+"/*/hosts.txt"))]
 }
 
 // awaitRest waits until the running nodes are ready, and n1 alone announces.
@@ -230,12 +222,9 @@ func (f *fleet) observeHosts() facts {
 		for _, path := range slices.Concat(glob(f.t, h.Dir+"/*.yaml"), templates, []string{h.Dir + "/gossip.keys"}) {
 			files[path] = readFile(f.t, path)
 		}
-		// The archive has moved in 0.6.0, and has kept its layout. The fixtures name its first place.
-		for _, archive := range []string{h.Dir + "/state/rollout", h.Dir + "/agent/archive"} {
-			if _, err := os.Stat(archive); err == nil {
-				for name, content := range readTree(f.t, archive) {
-					files["/var/lib/rhid/rollout/"+name] = content
-				}
+		if _, err := os.Stat(h.Dir + "/agent/archive"); err == nil {
+			for name, content := range readTree(f.t, h.Dir+"/agent/archive") {
+				files["/var/lib/rhid-rollout/archive/"+name] = content
 			}
 		}
 		found.addf("%s has %d files", h.Name, len(files))

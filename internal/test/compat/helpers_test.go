@@ -39,38 +39,7 @@ func readFile(t *testing.T, path string) string {
 // readManual returns a file of the manual under test, by its path below docs/.
 func readManual(t *testing.T, name string) string {
 	t.Helper()
-	return readFile(t, manualPath(sourceDir(), name))
-}
-
-// readMetricsPage falls back to the page that listed them up to 0.4.0.
-func readMetricsPage(t *testing.T) string {
-	t.Helper()
-	if page, err := os.ReadFile(manualPath(sourceDir(), "reference/metrics.md")); err == nil {
-		return string(page)
-	}
-	return readManual(t, "how-to/monitoring.md")
-}
-
-// manualPath falls back to the flat docs/ directory of versions up to 0.3.0.
-func manualPath(root, name string) string {
-	path := filepath.Join(root, "docs", name)
-	if _, err := os.Stat(path); err == nil {
-		return path
-	}
-	return filepath.Join(root, "docs", filepath.Base(name))
-}
-
-func TestManualIsFoundInBothLayouts(t *testing.T) {
-	t.Parallel()
-	for _, stored := range []string{"monitoring.md", "how-to/monitoring.md"} {
-		root := t.TempDir()
-		want := filepath.Join(root, "docs", stored)
-		check(t, os.MkdirAll(filepath.Dir(want), 0o750))
-		writeFile(t, want, "# Monitoring\n")
-		if got := manualPath(root, "how-to/monitoring.md"); got != want {
-			t.Errorf("manualPath = %s, want %s", got, want)
-		}
-	}
+	return readFile(t, filepath.Join(sourceDir(), "docs", name))
 }
 
 func readLines(t *testing.T, path string) []string {

@@ -10,9 +10,10 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-
-	"rhid/internal/test/lab"
 )
+
+// firstHistoryRelease is 0.5.0, which kept the history in the daemon's directory.
+const firstHistoryRelease = "4524b8c6"
 
 // fetchComment is the line that 0.5.0 appends to a fetched file. It is no part of the revision.
 var fetchComment = regexp.MustCompile(`\n# Fetched at .*\n`)
@@ -46,7 +47,7 @@ func (f *fleet) recordHistory(dir string) {
 	check(f.t, os.RemoveAll(dir))
 	h := f.hosts[0]
 	const former = "/state/history/000001.json"
-	writeFile(f.t, h.Dir+former, readFile(f.t, releaseDir(f.t, lab.V05Release)+"/history"+former))
+	writeFile(f.t, h.Dir+former, readFile(f.t, releaseDir(f.t, firstHistoryRelease)+"/history"+former))
 	f.observeHistory(*recordBinary).save(f.t, dir+"/revisions.txt")
 	copyDir(f.t, h.Dir+"/state/history", dir+"/state/history")
 	copyDir(f.t, h.Dir+"/agent/history", dir+"/agent/history")

@@ -8,14 +8,10 @@ import (
 	"rhid/internal/test/lab"
 )
 
-func TestRolloutBetweenVersions(t *testing.T) {
-	testRolloutWithRelease(t, lab.LatestRelease)
-}
-
-// testRolloutWithRelease runs the CLI of one version against the agents and daemons of the
+// TestRolloutBetweenVersions runs the CLI of one version against the agents and daemons of the
 // other. The hosts must end as they do with the release alone.
-func testRolloutWithRelease(t *testing.T, commit string) {
-	released := lab.BuildRelease(t, commit)
+func TestRolloutBetweenVersions(t *testing.T) {
+	released := lab.BuildRelease(t, lab.LatestRelease)
 	current := binary(t)
 	for _, test := range []struct{ name, cli, installed string }{
 		{"released nodes", current, released},
@@ -24,7 +20,7 @@ func testRolloutWithRelease(t *testing.T, commit string) {
 		t.Run(test.name, func(t *testing.T) {
 			f := newFleet(t, test.installed)
 			f.runInParallel()
-			f.rollOutWith(test.cli, releaseDir(t, commit)+"/rollout")
+			f.rollOutWith(test.cli, releaseDir(t, lab.LatestRelease)+"/rollout")
 			if len(f.observeHistory(test.cli)) == 0 {
 				t.Error("the rollouts have left no revision")
 			}

@@ -41,7 +41,9 @@ func readSession(t *testing.T, dir string) (session []exchange) {
 // TestRolloutAgent sends the requests of a released CLI to this tree's agents, beside this tree's
 // daemons. When recording, it records all rollout fixtures.
 func TestRolloutAgent(t *testing.T) {
-	forEachCluster(t, "rollout", newTreeFleet, func(t *testing.T, f *fleet, dir string) {
+	f := newTreeFleet(t)
+	f.runInParallel()
+	withLatestRelease(t, "rollout", func(t *testing.T, dir string) {
 		if recording() {
 			f.rollOutWith(*recordBinary, dir)
 			copyDir(t, f.hosts[0].Dir+"/agent/archive", dir+"/agent/archive")
@@ -176,10 +178,9 @@ func TestRolloutCLI(t *testing.T) {
 		return
 	}
 	t.Parallel()
-	forEachRelease(t, "rollout", func(t *testing.T, dir string) {
-		t.Parallel()
+	withLatestRelease(t, "rollout", func(t *testing.T, dir string) {
 		var rollouts sync.WaitGroup // they mostly wait
-		for _, c := range recordedCases(t, dir) {
+		for _, c := range rolloutCases() {
 			dir := dir + "/" + c.name
 			session := readSession(t, dir)
 			login := func(node string, ssh invocation) { replayReplies(t, dir, session, node, ssh) }
@@ -242,6 +243,12 @@ var remoteCommand = regexp.MustCompile(` -- 127\.\d+\.\d+\.(\d) rhid rollout-age
 
 // runRollout rolls out the rhid.yaml in source, and verifies the result with the fixture in dir. login stands in for ssh.
 func runRollout(t *testing.T, cli string, c rolloutCase, source, dir string, login func(node string, ssh invocation)) {
+	_, exitCode := execRollout(t, cli, c, source, login)
+	facts{fmt.Sprint("exits ", exitCode): true}.verify(t, dir+"/result.txt")
+}
+
+// execRollout is runRollout without a fixture. It returns the output and the exit code.
+func execRollout(t *testing.T, cli string, c rolloutCase, source string, login func(node string, ssh invocation)) (string, int) {
 	ctx, cancel := context.WithTimeout(t.Context(), 3*timeout)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, cli, strings.Fields("rollout rhid.yaml "+c.flags)...)
@@ -258,7 +265,7 @@ func runRollout(t *testing.T, cli string, c rolloutCase, source, dir string, log
 		check(t, err)
 	}
 	t.Logf("rollout %q:\n%s", c.name, output)
-	facts{fmt.Sprint("exits ", cmd.ProcessState.ExitCode()): true}.verify(t, dir+"/result.txt")
+	return string(output), cmd.ProcessState.ExitCode()
 }
 
 // rollOutWith runs the cases with a real CLI and the installed agents.

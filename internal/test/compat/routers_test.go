@@ -11,7 +11,7 @@ import (
 // is left to TestTextsWorkWithTheRelease in the package e2e/routertext.
 func TestRouterTexts(t *testing.T) {
 	t.Parallel()
-	forEachRelease(t, "routers", func(t *testing.T, dir string) {
+	withLatestRelease(t, "routers", func(t *testing.T, dir string) {
 		if recording() {
 			copyDir(t, "testdata/routers", dir)
 		}

@@ -46,7 +46,7 @@ func testState(t *testing.T, fixture string, size int, commands []string) {
 			n.mustRun("drain service:pos@n1")
 			n.mustRun("undrain service:pos@n1")
 			n.stop()
-			if supportsRollback(dir) {
+			if keepsFormat(dir) {
 				stateFields(t, n.Dir+"/state").verify(t, dir+"/fields.txt")
 			}
 			if t.Failed() {
@@ -171,9 +171,9 @@ func (n *node) saveState(to string) {
 	}
 }
 
-// supportsRollback reports whether this tree must still write a fixture's format. That of
+// keepsFormat reports whether this tree must still write a fixture's format. That of
 // 0b7fce8 is only imported.
-func supportsRollback(dir string) bool { return filepath.Base(filepath.Dir(dir)) != "0b7fce8" }
+func keepsFormat(dir string) bool { return filepath.Base(filepath.Dir(dir)) != "0b7fce8" }
 
 // resetSaveTime makes the node's downtime zero, so that timed overrides have not expired
 // however old the fixture is.
@@ -193,12 +193,8 @@ func recordState(t *testing.T, c *testCluster, dir string, commands []string) {
 	verifyEventually(t, dir+"/restored.txt", n.restoredState)
 	n.kill()
 	copyDir(t, n.Dir+"/state", dir+"/state")
-	if supportsRollback(dir) {
-		stateFields(t, dir+"/state").save(t, dir+"/fields.txt")
-	}
-	if _, err := os.Stat(dir + "/state/journal"); err == nil {
-		journalRecords(t, dir+"/state/journal").save(t, dir+"/journal.txt")
-	}
+	stateFields(t, dir+"/state").save(t, dir+"/fields.txt")
+	journalRecords(t, dir+"/state/journal").save(t, dir+"/journal.txt")
 }
 
 // overrides lists the operator overrides in force.
@@ -224,12 +220,11 @@ func (n *node) restoredState() facts {
 			f.addf("node %s has key %s", peer.Name, peer.PublicKey)
 		}
 	}
-	storesLastActive := *recordCommit != "0b7fce8"
 	for _, service := range s.Services {
 		if service.Fitness == "drained" {
 			f.addf("service %s is drained", service.Name)
 		}
-		if service.Name == "esign" || (service.Name == "vault" && storesLastActive) {
+		if service.Name == "esign" || service.Name == "vault" {
 			f.addf("service %s has verdict %s", service.Name, service.Verdict)
 		}
 	}

@@ -22,9 +22,10 @@ var prune = flag.Bool("prune", false, "remove the fixtures that prove nothing mo
 
 var (
 	commitName = regexp.MustCompile(`^[0-9a-f]{7,}$`)
-	// plainList matches the lists of facts that a test compares with this tree alone. All other lists describe
-	// what this tree makes of the recorded files beside them, and so cannot stand for the list of another release.
-	plainList = regexp.MustCompile(`^([a-z-]+|(features|shadow)/(commands|fields|metrics|routes|steps))\.txt$`)
+	// interfaceFixture matches what only the latest release keeps: all that is neither stored state, nor a list of what this
+	// tree must find in that state, nor an example file.
+	interfaceFixture = regexp.MustCompile(`^([a-z-]+\.txt|features/(commands|fields|metrics|routes|steps)\.txt|examples/.*\.txt|` +
+		`(shadow|routers|base/current|base/stale)/.*|rollout/(add|copy|data|remove|restart|roll-back|skip|upgrade)/.*)$`)
 )
 
 // recordedReleases returns the commit of each release that has fixtures, and that of the latest one first.
@@ -62,7 +63,7 @@ func releaseDir(t *testing.T, commit string) string {
 	return filepath.Join(assembledDir, commit)
 }
 
-// TestFixturesAreStoredOnce fails for each fixture that proves nothing more than that of another release. With -prune,
+// TestFixturesAreStoredOnce fails for each interface of an older release, and each copy of a file. With -prune,
 // it removes those instead. The latest release keeps all its files.
 func TestFixturesAreStoredOnce(t *testing.T) {
 	if recording() {
@@ -71,8 +72,7 @@ func TestFixturesAreStoredOnce(t *testing.T) {
 	commits, err := recordedReleases()
 	check(t, err)
 	check(t, assembleFixtures()) // before anything is removed
-	removeCoveredLists(t, commits)
-	removeCoveredAPIs(t, commits)
+	removeOldInterfaces(t, commits)
 	shareIdenticalFiles(t, commits)
 }
 
@@ -90,45 +90,12 @@ func removeRedundant(t *testing.T, commit, name, coveredBy string) {
 	}
 }
 
-// removeCoveredLists removes each plainList whose facts are all in the same list of another release.
-func removeCoveredLists(t *testing.T, commits []string) {
+// removeOldInterfaces removes each interfaceFixture of the releases before the latest one.
+func removeOldInterfaces(t *testing.T, commits []string) {
 	for _, commit := range commits[1:] {
 		for name := range readTree(t, "testdata/"+commit) {
-			if !plainList.MatchString(name) {
-				continue
-			}
-			own := readLines(t, filepath.Join("testdata", commit, name))
-			covers := func(other string) bool {
-				return other != commit && len(storedFacts(t, other, name).missing(own)) == 0
-			}
-			if at := slices.IndexFunc(commits, covers); at >= 0 {
-				removeRedundant(t, commit, name, commits[at])
-			}
-		}
-	}
-}
-
-// storedFacts returns a list from a release's directory in testdata. It is empty if the directory has no such list.
-func storedFacts(t *testing.T, commit, name string) facts {
-	f := facts{}
-	path := filepath.Join("testdata", commit, name)
-	if _, err := os.Stat(path); err == nil {
-		for _, line := range readLines(t, path) {
-			f[line] = true
-		}
-	}
-	return f
-}
-
-// removeCoveredAPIs removes each Go API that the latest release has kept. A tree that keeps the latest API then keeps that one too.
-func removeCoveredAPIs(t *testing.T, commits []string) {
-	latest := readAPI(t, releaseDir(t, commits[0])+"/go-api")
-	for _, commit := range commits[1:] {
-		dir := releaseDir(t, commit) + "/go-api"
-		if _, err := os.Stat(dir); err == nil && len(incompatibleChanges(readAPI(t, dir), latest)) == 0 {
-			removeRedundant(t, commit, "go-api", commits[0])
-			if *prune {
-				check(t, os.RemoveAll(dir)) // so that none of its files is listed as shared
+			if interfaceFixture.MatchString(name) {
+				removeRedundant(t, commit, name, commits[0])
 			}
 		}
 	}
@@ -157,12 +124,14 @@ func shareIdenticalFiles(t *testing.T, commits []string) {
 		var list strings.Builder
 		files := readTree(t, releaseDir(t, commit))
 		for _, name := range slices.Sorted(maps.Keys(files)) {
-			if other := storedBy[file{name, files[name]}]; other != commit && !plainList.MatchString(name) {
+			if other := storedBy[file{name, files[name]}]; other != commit && !interfaceFixture.MatchString(name) {
 				fmt.Fprintf(&list, "%x  ../%s/%s\n", sha256.Sum256([]byte(files[name])), other, name)
 			}
 		}
+		path := filepath.Join("testdata", commit, lab.SharedFixtures)
+		check(t, os.RemoveAll(path))
 		if list.Len() > 0 {
-			writeFile(t, filepath.Join("testdata", commit, lab.SharedFixtures), list.String())
+			writeFile(t, path, list.String())
 		}
 	}
 }

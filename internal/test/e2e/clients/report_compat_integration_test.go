@@ -9,23 +9,13 @@ import (
 	"rhid/internal/test/lab"
 )
 
+// TestReportAcrossTheLatestRelease rolls lb-2 back, so that the release stores the states that lb-1 records. lb-1 then loses its
+// journal, and must backfill them from lb-2, at the latest after the upgrade of lb-2.
 func TestReportAcrossTheLatestRelease(t *testing.T) {
 	t.Parallel()
-	testReportAcrossRelease(t, lab.LatestRelease)
-}
-
-// testReportAcrossRelease rolls lb-2 back, so that the release stores the states that lb-1 records. lb-1 then loses its
-// journal, and must backfill them from lb-2, at the latest after the upgrade of lb-2.
-func testReportAcrossRelease(t *testing.T, commit string) {
 	began := time.Now()
 	p := startPair(t, design{serviceKeys: []string{"failback: {delay: 8s}"}})
-	release := p.lb2.InstallRelease(commit)
-	if commit == lab.V05Release {
-		for _, n := range p.hosts() {
-			n.Must("sed", "-i", "/^confirm_removals:/d; s/, standby_probes: true//", configFile) // that release lacks these keys
-			n.Rhid("reload", "--yes")
-		}
-	}
+	release := p.lb2.InstallRelease(lab.LatestRelease)
 	p.daemons[p.lb2].Kill()
 	p.daemons[p.lb2] = p.lb2.Start("rhid", release, "run", "--config", configFile)
 	p.awaitSteadyState()
@@ -44,7 +34,7 @@ func testReportAcrossRelease(t *testing.T, commit string) {
 
 	p.lb1.Must("sh", "-c", "ls /var/lib/rhid/journal/recovered/*.jsonl")
 	for _, n := range p.hosts() {
-		release := n.InstallRelease(commit)
+		release := n.InstallRelease(lab.LatestRelease)
 		for _, command := range []string{"verify", "show", "availability"} {
 			n.Must(release, "audit", command)
 		}

@@ -15,10 +15,7 @@ import (
 	"rhid/internal/test/testfile"
 )
 
-const (
-	spareHost     = "lb-bj-3"
-	upgradingPage = "../../../../docs/how-to/upgrading.md"
-)
+const spareHost = "lb-bj-3"
 
 // TestWeek runs the production page and the routine jobs as printed, and then the faults that an operator meets. Clients at two
 // branches run throughout. The BGP cluster begins with the latest release and that release's page, and is upgraded.
@@ -35,7 +32,6 @@ func TestWeek(t *testing.T) {
 		d.follow(d.setupStepsOfRelease(lab.LatestRelease))
 		d.startFirstClients()
 		d.step("upgrade", d.upgrade)
-		d.step("upgrade HAProxy's timers", func() { d.follow(d.section(d.page(upgradingPage), "From 0.9.0")) })
 		d.runWeek()
 	})
 	t.Run("OSPF", func(t *testing.T) {

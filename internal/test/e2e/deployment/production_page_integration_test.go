@@ -87,7 +87,7 @@ func startFreshHosts(t *testing.T, protocol, deb string, more ...string) *deploy
 	network := banklab.Start(t, banklab.Protocol(strings.ToLower(protocol)))
 	d := newDeployment(&hostlab.Reader{T: t, Lab: network.Lab}, deb, append(more, banklab.Nodes()...))
 	d.network = network
-	d.variant = []string{"fresh", protocol} // The page of 0.8.0 has blocks for fresh hosts only.
+	d.variant = []string{protocol}
 	d.routers = []siteRouter{{"tor-bj", "10.1.0.2"}, {"tor-bj2", "10.1.0.3"}, {"tor-sh", "10.2.0.2"}, {"tor-sh2", "10.2.0.3"}}
 	d.branches = []string{"client-bj", "client-sh"}
 	return d

@@ -31,7 +31,12 @@ type pair struct {
 
 func newPair(t *testing.T) *pair {
 	t.Helper()
-	deb := testfile.Only(t, filepath.Join(hostlab.BuildPackages(t, "package"), "*.deb"))
+	return newPairFrom(t, testfile.Only(t, filepath.Join(hostlab.BuildPackages(t, "package"), "*.deb")))
+}
+
+// newPairFrom installs the package deb on both nodes.
+func newPairFrom(t *testing.T, deb string) *pair {
+	t.Helper()
 	l := lab.Start(t, "testdata/pair.clab.yml", lab.Options{})
 	hosts := hostlab.BootWithSSH(t, l, deb, "lb-1", "lb-2")
 	for _, h := range hosts {

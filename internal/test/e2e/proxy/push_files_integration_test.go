@@ -10,7 +10,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"rhid/internal/test/hostlab"
-	"rhid/internal/test/lab"
 	"rhid/internal/test/testfile"
 )
 
@@ -28,14 +27,19 @@ table inet extra
 
 var wayBack = regexp.MustCompile(`to return to the previous files, run: (.*)`)
 
+// initForPushes writes the operator's files on lb-1.
+func (p *pair) initForPushes() {
+	p.lb1.Run("cd /root; rhid init --asn 65010 --router 10.1.0.1 --router-asn 65000 --node lb-1=10.1.0.11,lb-2=10.1.0.12 " +
+		"--vip 10.255.0.10 --port 443 --haproxy 10.9.1.1:8443")
+	testfile.Write(p.t, p.lb1.File("/root/nftables.conf"), pushedRules, 0o644)
+	p.lb1.Run("echo 10.1.0.12 lb-2 >>/etc/hosts")
+}
+
 // TestPushFilesReloadsOnlyWhatDiffers changes one thing at a time, and compares the reloads that the next push reports.
 func TestPushFilesReloadsOnlyWhatDiffers(t *testing.T) {
 	t.Parallel()
 	p := newPair(t)
-	p.lb1.Run("cd /root; rhid init --asn 65010 --router 10.1.0.1 --router-asn 65000 --node lb-1=10.1.0.11,lb-2=10.1.0.12 " +
-		"--vip 10.255.0.10 --port 443 --haproxy 10.9.1.1:8443")
-	testfile.Write(t, p.lb1.File("/root/nftables.conf"), pushedRules, 0o644)
-	p.lb1.Run("echo 10.1.0.12 lb-2 >>/etc/hosts")
+	p.initForPushes()
 	p.lb2.Run("rm /usr/bin/rhid /usr/bin/rhid-push-files") // A node may have any release.
 
 	const (
@@ -95,16 +99,15 @@ func (p *pair) wantFailure(line string, texts ...string) {
 	}
 }
 
-// TestPushFilesLosesNoFile begins with the script of 0.9.0, and rhid does not run.
+// TestPushFilesLosesNoFile begins with copies of the files but no record, as 0.9.0 has stored them. rhid does not run.
 func TestPushFilesLosesNoFile(t *testing.T) {
 	t.Parallel()
 	p := newPair(t)
-	p.lb1.Run("cd /root; rhid init --asn 65010 --router 10.1.0.1 --router-asn 65000 --node lb-1=10.1.0.11,lb-2=10.1.0.12 " +
-		"--vip 10.255.0.10 --port 443 --haproxy 10.9.1.1:8443")
-	testfile.Write(t, p.lb1.File("/root/nftables.conf"), pushedRules, 0o644)
-	released := hostlab.Output(t, "git", "show", lab.LatestRelease+":packaging/rhid-push-files")
-	testfile.Write(t, p.lb1.File("/root/released"), released+"\n", 0o755)
-	p.lb1.Run("cd /root; echo 10.1.0.12 lb-2 >>/etc/hosts; ./released rhid.yaml; cp haproxy.cfg first.cfg")
+	p.initForPushes()
+	p.lb1.Run("cd /root; rhid-push-files rhid.yaml; cp haproxy.cfg first.cfg")
+	for _, h := range p.hostsByName() {
+		h.Run("rm -r /root/pushed.base /etc/rhid/pushed-files.json /var/lib/rhid-rollout/pushes")
+	}
 	push := func(flags string) string { return p.lb1.Run("cd /root; rhid-push-files rhid.yaml " + flags) }
 	wantEverywhere := func(file string) {
 		t.Helper()

@@ -24,9 +24,6 @@ func (s *soak) startSiteClients(f fault) map[string][]*lab.Prober {
 		inSiteA = s.Node("srv-a")
 	}
 	for _, svc := range dcServices() {
-		if !s.upgraded { // the release has no report
-			break
-		}
 		clients[svc.name] = []*lab.Prober{inSiteA.Probe(svc.addr(), connectInterval), s.Node("srv-b").Probe(svc.addr(), connectInterval)}
 	}
 	return clients

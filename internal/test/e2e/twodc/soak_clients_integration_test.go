@@ -42,12 +42,12 @@ func (s *soak) startClients() (clients soakClients) {
 		for _, svc := range dcServices() {
 			c := serviceClient{name: svc.name + " from " + branch, service: svc, prober: n.Probe(svc.addr(), connectInterval)}
 			c.remote = branch != "client-"+host{name: svc.order[0]}.site()
-			if s.upgraded {
+			if s.hasAllKeys {
 				c.terminals = n.StartTerminals(svc.addr(), lab.TerminalOptions{Held: heldPerClient, Idle: 2, TransactionEvery: 250 * time.Millisecond})
 			}
 			clients.services = append(clients.services, c)
 		}
-		if s.upgraded {
+		if s.hasAllKeys {
 			clients.stopResolvers = append(clients.stopResolvers, startResolver(s.t.Context(), n))
 		}
 	}

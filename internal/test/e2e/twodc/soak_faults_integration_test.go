@@ -296,7 +296,7 @@ func (s *soak) upgradeNode(h host) func() {
 	s.command(h, "drain node:NODE --why upgrade --wait 50s")
 	start := s.stopDaemon(h)
 	start()
-	if s.upgraded {
+	if s.hasAllKeys {
 		s.Node(h.name).StopRhid(s.dnsServers[h.name], time.Minute)
 		s.startDNS(h)
 	}
@@ -304,7 +304,7 @@ func (s *soak) upgradeNode(h host) func() {
 }
 
 func (s *soak) enableNewKeys(host) func() {
-	s.upgraded = true
+	s.hasAllKeys = true
 	s.reloadAll(s.currentConfig())
 	for _, h := range dcHosts() {
 		s.startDNS(h)

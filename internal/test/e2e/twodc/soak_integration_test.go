@@ -22,7 +22,7 @@ const (
 	currentBinary = "/usr/bin/rhid"
 	settleTimeout = 90 * time.Second // two handovers without proof
 
-	// soakKeys are refused by the oldest release. Nothing connects to the DNS answers.
+	// soakKeys are added by a reload, together with keep_connections. Nothing connects to the DNS answers.
 	soakKeys = `groups: [{name: payments, services: [atm, pos]}]
 dns:
   listen: ["0.0.0.0:53"]
@@ -44,7 +44,7 @@ type soak struct {
 	seed       uint64
 	random     *rand.Rand // only the schedule draws from it, so timing cannot change the sequence
 	longLived  host       // never restarted after the upgrade
-	upgraded   bool       // keep_connections, groups and DNS are on
+	hasAllKeys bool       // keep_connections, groups and DNS are on
 	dnsServers map[string]*lab.Proc
 
 	began   time.Time
@@ -113,13 +113,13 @@ func (s *soak) runFaults(faults []fault, length time.Duration) {
 func (s *soak) currentConfig() string {
 	set := keepSettings(true)
 	set.drain = ""
-	if !s.upgraded {
-		return strings.NewReplacer("    keep_connections: true\n", "", ", watch_backlog: true", "").Replace(withoutPorts(s.config(set)))
+	if !s.hasAllKeys {
+		return strings.ReplaceAll(s.config(set), "    keep_connections: true\n", "")
 	}
 	return s.config(set) + soakKeys
 }
 
-// startCluster starts the nodes without the keys that the release refuses.
+// startCluster starts the nodes without the keys that enableNewKeys adds.
 func (s *soak) startCluster(fromRelease bool) {
 	for _, server := range []string{"srv-a", "srv-b"} {
 		s.Node(server).ServeBackend(9101, 9102, 9103, 9104)
@@ -130,7 +130,7 @@ func (s *soak) startCluster(fromRelease bool) {
 		n.Must("sh", "-c", "mkdir -p /var/lib/rhid && mount -t tmpfs -o size=64m,mode=700 tmpfs /var/lib/rhid")
 		n.WriteFile(dcConfig, s.currentConfig())
 		if fromRelease {
-			binary = n.InstallRelease(lab.OldestRelease)
+			binary = n.InstallRelease(lab.LatestRelease)
 		}
 	}
 	for _, h := range dcHosts() {
@@ -241,7 +241,7 @@ func (s *soak) settle() {
 		}
 		return ""
 	})
-	if s.upgraded {
+	if s.hasAllKeys {
 		s.awaitAnswer(answerSiteA)
 	}
 }

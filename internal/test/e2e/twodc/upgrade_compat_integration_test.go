@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -21,22 +20,12 @@ import (
 
 var upgradeNodes = []string{"a1", "a2", "b1"}
 
-// upgradeSource is a release that a cluster is upgraded from and rolled back to.
-type upgradeSource struct {
-	commit            string
-	lacksPorts        bool                     // it refuses that key
-	detection         string                   // empty for the shipped one
-	ignoredAlarm      string                   // code of a false alarm that the release is known to raise
-	afterFirstUpgrade func(d *dc, node string) // runs while the node's peers have the release
-}
-
 func TestRollingUpgradeAndRollback(t *testing.T) {
-	from := upgradeSource{commit: lab.LatestRelease, afterFirstUpgrade: (*dc).wantDoctorToReachAllNodes}
-	play(t, scenario{from.commit, from.testUpgradeAndRollback})
+	play(t, scenario{lab.LatestRelease, (*dc).testUpgradeAndRollback})
 }
 
 // wantDoctorToReachAllNodes asks a node of each version, which must get the findings of the other.
-func (d *dc) wantDoctorToReachAllNodes(string) {
+func (d *dc) wantDoctorToReachAllNodes() {
 	for _, node := range upgradeNodes[:2] {
 		out, err := d.Node(node).Run("rhid", "doctor", "-o", "json") // a problem makes it exit 1
 		var diagnosis control.Diagnosis
@@ -46,9 +35,9 @@ func (d *dc) wantDoctorToReachAllNodes(string) {
 	}
 }
 
-func (from upgradeSource) testUpgradeAndRollback(d *dc) {
+func (d *dc) testUpgradeAndRollback() {
 	const current = "/usr/bin/rhid"
-	released := d.startReleasedCluster(from)
+	released := d.startReleasedCluster()
 
 	a1 := d.Node("a1")
 	a1.Must(released, "drain", "service:atm@a1", "--why", "new disk", "--wait", "60s")
@@ -56,7 +45,7 @@ func (from upgradeSource) testUpgradeAndRollback(d *dc) {
 	a1.Must(current, "drain", "service:esign")
 	d.waitActive("esign", "-")
 	overrides := d.overridesAt("a1", 3)
-	d.waitOverridesInForce(overrides, from.ignoredAlarm)
+	d.waitOverridesInForce(overrides)
 	d.calm(time.Second)
 	d.forget()
 	drainedUpdates := len(d.wire["esign"].moments())
@@ -70,10 +59,10 @@ func (from upgradeSource) testUpgradeAndRollback(d *dc) {
 			d.t.Logf("%s of %s", phase.name, node)
 			d.Node(node).StopRhid(d.proc[node], time.Minute)
 			d.startBinary(node, phase.daemon)
-			d.waitOverridesInForce(overrides, from.ignoredAlarm)
+			d.waitOverridesInForce(overrides)
 			d.runReadCommands(node, phase.cli)
-			if phase.daemon == current && node == upgradeNodes[0] && from.afterFirstUpgrade != nil {
-				from.afterFirstUpgrade(d, node)
+			if phase.daemon == current && node == upgradeNodes[0] {
+				d.wantDoctorToReachAllNodes()
 			}
 
 			// An override made by either version must reach the other, and survive the next restarts.
@@ -84,7 +73,7 @@ func (from upgradeSource) testUpgradeAndRollback(d *dc) {
 			} else {
 				overrides = d.overridesAt(node, len(overrides)+1)
 			}
-			d.waitOverridesInForce(overrides, from.ignoredAlarm)
+			d.waitOverridesInForce(overrides)
 		}
 		if phase.daemon == current {
 			a1.Must("cp", "-a", "/var/lib/rhid", "/var/lib/rhid.upgraded")
@@ -104,19 +93,13 @@ func (from upgradeSource) testUpgradeAndRollback(d *dc) {
 	d.overridesAt("a1", len(overrides)+len(upgradeNodes))
 }
 
-// startReleasedCluster runs a release on three of the lab's four hosts, and returns
+// startReleasedCluster runs the latest release on three of the lab's four hosts, and returns
 // the path of its binary there.
-func (d *dc) startReleasedCluster(from upgradeSource) (binary string) {
-	config := d.config(settings{detection: from.detection, failback: "failback: {mode: auto, delay: 1s}"})
+func (d *dc) startReleasedCluster() (binary string) {
+	config := d.config(settings{failback: "failback: {mode: auto, delay: 1s}"})
 	config = regexp.MustCompile(`  - name: b2\n(    .*\n)+|, b2|b2, `).ReplaceAllString(config, "")
-	if slices.Contains([]string{lab.OldestRelease, lab.V03Release, lab.V04Release}, from.commit) {
-		config = strings.ReplaceAll(config, ", watch_backlog: true", "") // releases before 0.5.0 refuse it
-	}
-	if from.lacksPorts {
-		config = withoutPorts(config)
-	}
 	for _, node := range upgradeNodes {
-		binary = d.Node(node).InstallRelease(from.commit)
+		binary = d.Node(node).InstallRelease(lab.LatestRelease)
 		d.Node(node).WriteFile(dcConfig, config)
 	}
 	for _, node := range upgradeNodes {
@@ -124,11 +107,6 @@ func (d *dc) startReleasedCluster(from upgradeSource) (binary string) {
 	}
 	d.awaitFitness(services.Ready, upgradeNodes...)
 	return binary
-}
-
-// withoutPorts removes a key that the releases before 0.4.0 refuse.
-func withoutPorts(config string) string {
-	return regexp.MustCompile(`    ports: .*\n`).ReplaceAllString(config, "")
 }
 
 func (d *dc) startBinary(node, binary string) {
@@ -152,7 +130,7 @@ func (d *dc) overridesAt(node string, count int) (overrides []control.Intent) {
 }
 
 // waitOverridesInForce waits until every node has the overrides and the routers follow them.
-func (d *dc) waitOverridesInForce(want []control.Intent, ignoredAlarm string) {
+func (d *dc) waitOverridesInForce(want []control.Intent) {
 	d.t.Helper()
 	for _, node := range upgradeNodes {
 		d.until(node+" has all overrides and no alarm", func() string {
@@ -160,10 +138,8 @@ func (d *dc) waitOverridesInForce(want []control.Intent, ignoredAlarm string) {
 			if status.Cluster == nil || status.Cluster.Certainty != "settled" {
 				return "the cluster has not settled"
 			}
-			for _, alarm := range status.Alarms {
-				if alarm.Code != ignoredAlarm {
-					return fmt.Sprintf("%+v", alarm)
-				}
+			if len(status.Alarms) > 0 {
+				return fmt.Sprintf("%+v", status.Alarms[0])
 			}
 			// Each node derives the expiry from the remaining time.
 			return cmp.Diff(want, status.Cluster.Intents, cmpopts.EquateApproxTime(time.Minute))

@@ -27,18 +27,14 @@ func startServing(t *testing.T, d *design) *network {
 func (n *network) startCluster() {
 	n.t.Helper()
 	key := n.Node("a1").Rhid("keys", "generate")
-	binaries := map[string]string{}
 	for _, host := range hosts() {
 		node := n.Node(host)
 		node.WriteFile("/tmp/rhid.yaml", render(n.t, "rhid.yaml", device{n.design, host}))
 		node.WriteFile("/tmp/gossip.keys", key)
 		node.Must("chmod", "600", "/tmp/gossip.keys")
-		if binaries[host] = "/usr/bin/rhid"; host == n.design.ReleasedNode {
-			binaries[host] = node.InstallRelease(lab.OldestRelease)
-		}
 	}
 	for _, host := range hosts() {
-		n.daemons[host] = n.Node(host).Start("rhid", binaries[host], "run", "--config", "/tmp/rhid.yaml")
+		n.daemons[host] = n.Node(host).Start("rhid", "/usr/bin/rhid", "run", "--config", "/tmp/rhid.yaml")
 	}
 	n.startClients()
 }

@@ -50,7 +50,6 @@ type design struct {
 	ServiceProbes                bool   // the service lists its TCP port, for service probes
 	SlowFailback                 bool   // leaves the fail-back delay at its default
 	FastCheck                    bool   // for tests in which the health check is part of the outage
-	ReleasedNode                 string // runs lab.OldestRelease instead of this tree
 	DefaultTimers                bool   // leaves convergence_time at its default
 }
 

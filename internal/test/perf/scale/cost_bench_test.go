@@ -13,16 +13,16 @@ import (
 	"rhid/internal/test/perf/figures"
 )
 
-// TestCost compares the CPU time of 0.5.0, 0.6.0 and this tree. The machine's speed varies, so the three take turns.
+// TestCost compares the CPU time of the latest release and this tree. The machine's speed varies, so the two take turns.
 func TestCost(t *testing.T) {
-	binaries := []string{lab.BuildRelease(t, lab.V05Release), lab.BuildRelease(t, lab.V06Release), lab.BuildRhid(t, false)}
+	binaries := []string{lab.BuildRelease(t, lab.LatestRelease), lab.BuildRhid(t, false)}
 	var table strings.Builder
-	table.WriteString("| CPU time of four nodes | 0.5.0 | 0.6.0 | this version | × 0.5.0 | × 0.6.0 |\n|---|---|---|---|---|---|\n")
+	table.WriteString("| CPU time of four nodes | latest release | this version | ratio |\n|---|---|---|---|\n")
 	row := func(measure string, ms []float64) {
-		fmt.Fprintf(&table, "| %s | %.0f ms | %.0f ms | %.0f ms | %.2f | %.2f |\n", measure, ms[0], ms[1], ms[2], ms[2]/ms[0], ms[2]/ms[1])
+		fmt.Fprintf(&table, "| %s | %.0f ms | %.0f ms | %.2f |\n", measure, ms[0], ms[1], ms[1]/ms[0])
 	}
 	t.Run("large", func(t *testing.T) {
-		var clusters trio
+		var clusters comparedClusters
 		for _, binary := range binaries {
 			// Four nodes that start on two cores would miss the default timeout by chance, and the moves would double the work.
 			clusters = append(clusters, prepareCluster(t, binary, largeSpec(manyServices, "handover_timeout: 60s")))
@@ -34,7 +34,7 @@ func TestCost(t *testing.T) {
 		row("a drain and its end, 4,000 services", clusters.cost(t, &idle, clusters.drainInTurn).ms)
 	})
 	t.Run("typical", func(t *testing.T) {
-		var clusters trio
+		var clusters comparedClusters
 		for _, binary := range binaries {
 			clusters = append(clusters, startTypical(t, binary))
 		}
@@ -44,8 +44,8 @@ func TestCost(t *testing.T) {
 	figures.Report(t, "cost", table.String())
 }
 
-// trio is a cluster of each version.
-type trio []*testCluster
+// comparedClusters is a cluster of each version.
+type comparedClusters []*testCluster
 
 // spent is the CPU time of each cluster within a time.
 type spent struct {
@@ -61,7 +61,7 @@ func per(count float64, values []float64) (each []float64) {
 }
 
 // cost subtracts the idle load, if that is given.
-func (clusters trio) cost(t *testing.T, idle *spent, work func()) (s spent) {
+func (clusters comparedClusters) cost(t *testing.T, idle *spent, work func()) (s spent) {
 	t.Helper()
 	began := time.Now()
 	for _, c := range clusters {
@@ -79,7 +79,7 @@ func (clusters trio) cost(t *testing.T, idle *spent, work func()) (s spent) {
 }
 
 // coldStart returns the median of three starts. Each counts a fixed time, which outlasts the start-up timers.
-func (clusters trio) coldStart(t *testing.T) (median []float64) {
+func (clusters comparedClusters) coldStart(t *testing.T) (median []float64) {
 	t.Helper()
 	const starts, counted = 3, 25 * time.Second
 	ms := make([][]float64, len(clusters))
@@ -106,7 +106,7 @@ func (clusters trio) coldStart(t *testing.T) (median []float64) {
 	return median
 }
 
-func (clusters trio) failInTurn() {
+func (clusters comparedClusters) failInTurn() {
 	for service := range failable {
 		for _, c := range clusters {
 			c.fail(service)
@@ -116,7 +116,7 @@ func (clusters trio) failInTurn() {
 	<-time.After(aftermath)
 }
 
-func (clusters trio) drainInTurn() {
+func (clusters comparedClusters) drainInTurn() {
 	for _, command := range []string{"drain", "undrain"} {
 		for _, c := range clusters {
 			c.Node("h0").Rhid(command, "node:h0")
@@ -124,4 +124,10 @@ func (clusters trio) drainInTurn() {
 		}
 	}
 	<-time.After(aftermath)
+}
+
+func (clusters comparedClusters) percentOfCore(t *testing.T, work func()) []float64 {
+	t.Helper()
+	used := clusters.cost(t, nil, work)
+	return per(10*used.within.Seconds(), used.ms)
 }

@@ -8,15 +8,11 @@ import (
 	"rhid/internal/test/lab"
 )
 
-func TestRolledBackNodeFollowsLargeStates(t *testing.T) {
-	testRollbackWithLargeStates(t, lab.LatestRelease)
-}
-
-// testRollbackWithLargeStates rolls one node back. It must learn of a failure that was gossiped
+// TestRolledBackNodeFollowsLargeStates rolls one node back. It must learn of a failure that was gossiped
 // as a delta before it started, and of those that follow.
-func testRollbackWithLargeStates(t *testing.T, commit string) {
+func TestRolledBackNodeFollowsLargeStates(t *testing.T) {
 	c := startCluster(t, lab.BuildRhid(t, false), 100, "")
-	release := c.Node("h1").InstallRelease(commit)
+	release := c.Node("h1").InstallRelease(lab.LatestRelease)
 	c.Node("h1").StopRhid(c.daemons[1], deadline)
 	c.fail(0)
 	c.WaitFor("s0 on h2", deadline, func() bool {

@@ -70,7 +70,6 @@ func TestDeployment(t *testing.T) {
 // variant is what differs between two deployments that are compared.
 type variant struct {
 	rhid      string // the binary
-	isV08     bool   // The binary is version 0.8.0, which lacks some keys.
 	largeBank bool   // The nodes have 40 services instead of four.
 }
 
@@ -95,7 +94,7 @@ func startDeployments(t *testing.T, protocol banklab.Protocol, variants [2]varia
 	atOnce(t, func(version int) {
 		v := variants[version]
 		pair[version] = banklab.StartDeployment(t, banklab.Deployment{
-			Protocol: protocol, Rhid: v.rhid, LargeBank: v.largeBank, NoMonitor: true, EditFiles: func(dir string) { adaptFile(t, dir, v.isV08) },
+			Protocol: protocol, Rhid: v.rhid, LargeBank: v.largeBank, NoMonitor: true, EditFiles: func(dir string) { adaptFile(t, dir) },
 		})
 		pair[version].Node("srv-bj").ServeBackend(9000)
 		pair[version].Node("srv-sh").ServeBackend(9000)
@@ -105,8 +104,7 @@ func startDeployments(t *testing.T, protocol banklab.Protocol, variants [2]varia
 }
 
 // adaptFile shortens the hold-down and turns damping off in rhid.yaml, so that the faults can be repeated.
-// For version 0.8.0 it removes the keys that are newer.
-func adaptFile(t *testing.T, dir string, forV08 bool) {
+func adaptFile(t *testing.T, dir string) {
 	t.Helper()
 	path := filepath.Join(dir, "rhid.yaml")
 	text, err := os.ReadFile(path)
@@ -114,9 +112,6 @@ func adaptFile(t *testing.T, dir string, forV08 bool) {
 		t.Fatal(err)
 	}
 	edited := strings.ReplaceAll(string(text), "    order:", "    failback: {delay: 2s}\n    damping: {penalty: 0}\n    order:")
-	if forV08 {
-		edited = strings.NewReplacer(", watch_exit: true", "", "watch_servers: true", "min_servers: 1").Replace(edited)
-	}
 	if err := os.WriteFile(path, []byte(edited), 0o600); err != nil {
 		t.Fatal(err)
 	}

@@ -21,7 +21,7 @@ func TestNodesWronglyDeclaredDead(t *testing.T) {
 	if err != nil {
 		t.Fatalf("RHID_RUNS: %v", err)
 	}
-	binaries := map[string]string{"release": lab.BuildRelease(t, lab.OldestRelease), "current": lab.BuildRhid(t, false)}
+	binaries := map[string]string{"release": lab.BuildRelease(t, lab.LatestRelease), "current": lab.BuildRhid(t, false)}
 	counts := map[string][]int{}
 	for run := range runs {
 		for _, version := range []string{"release", "current"} {

@@ -21,15 +21,15 @@ const (
 	echoPort           = 5300
 )
 
-// TestCostOfEvidence compares 0.5.0, which has no evidence for each port, with this tree.
+// TestCostOfEvidence compares the latest release with this tree, at rest and while they watch a busy UDP port.
 // The machine's speed varies, so both run at the same time.
 func TestCostOfEvidence(t *testing.T) {
 	t.Setenv("RHID_LABS", "2") // for the two versions
-	release := lab.BuildRelease(t, lab.V05Release)
+	release := lab.BuildRelease(t, lab.LatestRelease)
 	current := lab.BuildRhid(t, false)
 	t.Run("idle", func(t *testing.T) {
 		const noise = 1.1 // This allows for the error of the measurement.
-		clusters := trio{startTypical(t, release), startTypical(t, current)}
+		clusters := comparedClusters{startTypical(t, release), startTypical(t, current)}
 		clusters[0].warmUp()
 		percent := clusters.percentOfCore(t, func() { <-time.After(idleWindow) })
 		ratio := percent[1] / percent[0]
@@ -40,21 +40,15 @@ func TestCostOfEvidence(t *testing.T) {
 		}
 	})
 	t.Run("busy UDP", func(t *testing.T) {
-		clusters := trio{startEcho(t, release), startEcho(t, current)}
+		clusters := comparedClusters{startEcho(t, release), startEcho(t, current)}
 		for _, senders := range []int{1000, 1} {
 			measureLook(t, clusters, senders)
 		}
 	})
 }
 
-func (clusters trio) percentOfCore(t *testing.T, work func()) []float64 {
-	t.Helper()
-	used := clusters.cost(t, nil, work)
-	return per(10*used.within.Seconds(), used.ms)
-}
-
 // measureLook compares the active nodes, and requires that the look has really seen the clients.
-func measureLook(t *testing.T, clusters trio, senders int) {
+func measureLook(t *testing.T, clusters comparedClusters, senders int) {
 	t.Helper()
 	const limit = 2 // percent of a core
 	ctx, stop := context.WithCancel(t.Context())
@@ -69,10 +63,10 @@ func measureLook(t *testing.T, clusters trio, senders int) {
 	}
 	<-time.After(aftermath)
 	percent := clusters.percentOfCore(t, func() { <-time.After(lookWindow) })
-	t.Logf("%d senders, %.0f requests a second: the active node takes %.2f %% of a core, the release %.2f %%; ratio %.2f, the look %.2f %%",
+	t.Logf("%d senders, %.0f requests a second: the active node takes %.2f %% of a core, the release %.2f %%; ratio %.2f, difference %.2f %%",
 		senders, float64(sent[1].Load())/time.Since(began).Seconds(), percent[1], percent[0], percent[1]/percent[0], percent[1]-percent[0])
 	if percent[1]-percent[0] >= limit {
-		t.Errorf("the look takes %d %% of a core or more", limit)
+		t.Errorf("the active node exceeds the release by %d %% of a core or more", limit)
 	}
 	var status control.Status
 	if err := clusters[1].Node("h0").Ask("/v1/status", &status); err != nil {

@@ -13,17 +13,11 @@ import (
 	"rhid/internal/test/perf/figures"
 )
 
-// TestDeploymentAtRest makes two comparisons in the reference deployment with OSPF. With four services, this tree should use no more
-// CPU time than version 0.8.0. With 40 services it should use at most twice its time with four, and clients should wait no longer.
+// TestDeploymentAtRest runs the reference deployment with OSPF. With 40 services, this tree should use at most twice
+// its CPU time with four, and clients should wait no longer.
 // docs/reference/figures.md describes the method.
 func TestDeploymentAtRest(t *testing.T) {
 	current := variant{rhid: lab.BuildRhid(t, false)}
-	t.Run("0.8.0", func(t *testing.T) {
-		release := variant{rhid: lab.BuildRelease(t, lab.V08Release), isV08: true}
-		pair := startDeployments(t, banklab.OSPF, [2]variant{release, current})
-		headings := [2]string{"0.8.0 with 4 services", "rhid with 4 services"}
-		figures.Report(t, "rest-beside-0.8.0", cpuTable(headings, pair.measureCosts(t)))
-	})
 	t.Run("40-services", func(t *testing.T) {
 		pair := startDeployments(t, banklab.OSPF, [2]variant{current, {rhid: current.rhid, largeBank: true}})
 		headings := [2]string{"rhid with 4 services", "rhid with 40 services"}

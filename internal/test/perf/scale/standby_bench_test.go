@@ -22,7 +22,7 @@ func TestCostOfStandbyProbes(t *testing.T) {
 		without := clusterSpec{nodes: nodeCount, services: typicalServices, ownChecks: typicalServices, tcpChecks: true}
 		with := without
 		with.options = []string{"standby_probes: true"}
-		clusters := trio{startWithPort(t, binary, without), startWithPort(t, binary, with)}
+		clusters := comparedClusters{startWithPort(t, binary, without), startWithPort(t, binary, with)}
 		clusters[1].awaitReadyStandbys()
 		clusters[0].warmUp()
 		percent := clusters.percentOfCore(t, func() { <-time.After(4 * timing.StandbyInterval) })

@@ -1,1 +1,0 @@
-checks: {spare: {type: interface, device: lo}}
