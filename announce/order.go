@@ -12,7 +12,7 @@ const gatherFor = 2 * time.Millisecond
 // update re-evaluates the VIPs that have changed or whose deadline has passed.
 func (a *Announcer) update(now time.Time) {
 	for _, r := range a.all {
-		for _, p := range r.News() {
+		for _, p := range r.takeNews() {
 			a.dirty.add(p)
 		}
 	}

@@ -103,7 +103,7 @@ type Reconciler struct {
 	pace    Pace
 	log     *slog.Logger
 	wake    chan struct{} // capacity 1
-	changed chan struct{} // capacity 1; signals pending News
+	changed chan struct{} // capacity 1; signals that takeNews has something to return
 
 	mu       sync.Mutex // released during target I/O
 	objects  map[netip.Prefix]*prefixState
@@ -114,7 +114,7 @@ type Reconciler struct {
 	toCompare set // prefixes whose desired and observed state must be compared
 	failing   set // prefixes whose last change failed, and must be retried
 	dirty     set // prefixes whose status must be recomputed
-	news      set // prefixes that the next call of News returns
+	news      set // prefixes that the next call of takeNews returns
 	readDue   time.Time
 	lastRead  time.Time
 	lastFull  time.Time // time of the last full comparison
@@ -213,8 +213,8 @@ func (r *Reconciler) Status(p netip.Prefix) RouteStatus {
 	return st
 }
 
-// News returns the prefixes whose status may have changed since the last call.
-func (r *Reconciler) News() []netip.Prefix {
+// takeNews returns the prefixes whose status may have changed since the last call.
+func (r *Reconciler) takeNews() []netip.Prefix {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	out := slices.Collect(maps.Keys(r.news))

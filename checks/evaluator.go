@@ -37,7 +37,7 @@ type criteria struct {
 func criteriaOf(s *Spec) criteria {
 	c := criteria{passive: s.Passive, rise: s.Timing.Rise, fall: s.Timing.Fall, Rules: s.Rules}
 	if c.passive && c.Rate.Over == 0 {
-		c.Rate = DefaultRate()
+		c.Rate = defaultRate()
 	}
 	return c
 }

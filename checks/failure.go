@@ -51,15 +51,15 @@ func (p ProbeFunc) Probe(ctx context.Context) Result { return p(ctx) }
 // Starved returns a Failure if err means that this host is out of resources, and nil otherwise.
 func Starved(err error) *Failure {
 	errno, _ := errors.AsType[syscall.Errno](err)
-	if f := ErrnoFailure(errno); f != nil && f.Blind {
+	if f := errnoFailure(errno); f != nil && f.Blind {
 		return f
 	}
 	return nil
 }
 
-// ErrnoFailure returns the Failure for an errno that means the same in every phase of a probe, and nil for
+// errnoFailure returns the Failure for an errno that means the same in every phase of a probe, and nil for
 // other values.
-func ErrnoFailure(e syscall.Errno) *Failure {
+func errnoFailure(e syscall.Errno) *Failure {
 	switch e {
 	case syscall.ECONNREFUSED:
 		return Failf(CauseRefused, "connection refused")
@@ -95,7 +95,7 @@ func ErrnoFailure(e syscall.Errno) *Failure {
 // NetFailure converts a network error to a Failure. late is the message for a timeout.
 func NetFailure(ctx context.Context, err error, late string) *Failure {
 	errno, _ := errors.AsType[syscall.Errno](err)
-	if f := ErrnoFailure(errno); f != nil {
+	if f := errnoFailure(errno); f != nil {
 		return f
 	}
 	if errors.Is(context.Cause(ctx), context.Canceled) {

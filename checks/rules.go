@@ -30,8 +30,8 @@ type Window struct {
 	Recover int `yaml:"recover" min:"1" max:"64"`
 }
 
-// MaxWindow is the largest Window.Size.
-const MaxWindow = 64
+// maxWindow is the largest Window.Size.
+const maxWindow = 64
 
 // Rate is a rule on the success rate of the Last results not older than Over. A batch of counts that is
 // partly within the last results counts in full.
@@ -53,8 +53,8 @@ type Rate struct {
 	MinSamples int `yaml:"min_samples" min:"1" max:"10000"`
 }
 
-// DefaultRate returns the rule for a passive check that configures none.
-func DefaultRate() Rate { return Rate{Over: time.Minute, Min: 90} }
+// defaultRate returns the rule for a passive check that configures none.
+func defaultRate() Rate { return Rate{Over: time.Minute, Min: 90} }
 
 const defaultMinSamples = 20
 
@@ -112,7 +112,7 @@ type nOfM struct {
 }
 
 func newNOfM(w Window, state State) *nOfM {
-	w.Size = min(w.Size, MaxWindow)
+	w.Size = min(w.Size, maxWindow)
 	w.Recover = cmp.Or(w.Recover, w.Size)
 	return &nOfM{Window: w, state: state}
 }

@@ -112,7 +112,7 @@ func (t Target) lookupFailure(ctx context.Context, name string, err error) *Fail
 	if isDNS { // DNSError keeps only the text of the errno
 		for _, errno := range []syscall.Errno{syscall.EMFILE, syscall.ENFILE, syscall.ENOBUFS, syscall.ENOMEM} {
 			if strings.HasSuffix(de.Err, errno.Error()) {
-				return ErrnoFailure(errno)
+				return errnoFailure(errno)
 			}
 		}
 	}

@@ -144,9 +144,6 @@ const (
 	MeticulousKeyedSHA1 AuthType = 5
 )
 
-// MaxKey is the longest key in bytes (RFC 5880, 4.4).
-const MaxKey = sha1.Size
-
 const (
 	authLen = 28 // type, length, key id, reserved, sequence number, digest
 	hashAt  = headerLen + 8
@@ -158,7 +155,7 @@ var errAuth = errors.New("authentication")
 type Auth struct {
 	Type  AuthType
 	KeyID uint8
-	Key   string // at most MaxKey bytes
+	Key   string // at most 20 bytes (RFC 5880, 4.4)
 }
 
 func (a Auth) sign(b []byte, seq uint32) []byte {

@@ -237,24 +237,14 @@ func (c *conf) isRelevant(r route, added bool) bool {
 	return c.protos[r.proto] || (c.allowed[r.dst] && !(added && r.proto == unix.RTPROT_KERNEL && r.dst.Addr().Is4()))
 }
 
-// CheckSysctls returns one sentence for each sysctl in this namespace that is unsafe for VIPs on lo. It changes nothing.
-func CheckSysctls() []string { return checkSysctls("/proc/sys") }
-
 // SysctlProblem is a setting that is unsafe for VIPs on lo.
 type SysctlProblem struct {
 	Name, Wanted string
-	Text         string // the sentence that CheckSysctls returns
+	Text         string // a sentence with the problem and its correction
 }
 
-// SysctlProblems is like CheckSysctls, but also returns the name and the wanted value of each setting.
+// SysctlProblems returns the sysctls in this namespace that are unsafe for VIPs on lo. It changes nothing.
 func SysctlProblems() []SysctlProblem { return sysctlProblems("/proc/sys") }
-
-func checkSysctls(root string) (texts []string) {
-	for _, p := range sysctlProblems(root) {
-		texts = append(texts, p.Text)
-	}
-	return texts
-}
 
 func sysctlProblems(root string) (problems []SysctlProblem) {
 	rules := []struct{ name, good, why string }{

@@ -33,7 +33,7 @@ func TestSettingsValidate(t *testing.T) {
 	}
 }
 
-func TestCheckSysctls(t *testing.T) {
+func TestSysctlProblems(t *testing.T) {
 	tests := []struct {
 		ignore, announce string
 		want             []string
@@ -57,11 +57,15 @@ func TestCheckSysctls(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if diff := cmp.Diff(tt.want, checkSysctls(root)); diff != "" {
+		var got []string
+		for _, p := range sysctlProblems(root) {
+			got = append(got, p.Text)
+		}
+		if diff := cmp.Diff(tt.want, got); diff != "" {
 			t.Errorf("arp_ignore %q, arp_announce %q (-want +got):\n%s", tt.ignore, tt.announce, diff)
 		}
 	}
-	if got := checkSysctls(t.TempDir()); len(got) != 2 {
+	if got := sysctlProblems(t.TempDir()); len(got) != 2 {
 		t.Errorf("without /proc: %q", got)
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"io"
 	"os"
 	"os/exec"
-	"strconv"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -37,12 +36,4 @@ func discardUntilClosed(pipe *os.File) {
 	}
 	_ = pipe.SetReadDeadline(time.Time{}) // pipes support deadlines
 	_, _ = io.Copy(io.Discard, pipe)      // an error also ends the output
-}
-
-// wrapForOldServer returns a command line whose helpers survive the ServeExec of 0.3, which kills the
-// command's process group and closes its output. timeout(1) gives the script another group, and kills
-// that one when the time is up. The shell must not exec it: a session leader cannot change its group.
-func wrapForOldServer(argv []string, within time.Duration) []string {
-	seconds := strconv.FormatFloat(max(within, time.Millisecond).Seconds(), 'f', 3, 64) // zero would be no limit
-	return append([]string{"/bin/sh", "-c", `timeout -s KILL "$@" >/dev/null 2>&1; exit $?`, "sh", seconds}, argv...)
 }

@@ -23,8 +23,7 @@ const execRequestLimit = 1 << 20 // bytes
 // execRequest is what the daemon sends to a ServeExec, which may be of another release.
 type execRequest struct {
 	execProbe
-	// Script, if set, is run in place of Argv, and its background processes are not killed. Release 0.3 ignores
-	// it.
+	// Script, if set, is run in place of Argv, and its background processes are not killed.
 	Script []string `json:",omitempty"`
 }
 
@@ -41,7 +40,6 @@ func (r *remoteExec) Probe(ctx context.Context) checks.Result {
 	}
 	if q.keepHelpers {
 		q.Script = q.Argv
-		q.Argv = wrapForOldServer(q.Argv, q.Within)
 	}
 	res, err := r.ask(ctx, q)
 	if err != nil {

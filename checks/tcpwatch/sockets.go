@@ -47,9 +47,9 @@ type known struct {
 	at          time.Time // time of the last dump that listed it
 }
 
-// OpenSockets starts watching in the thread's network namespace, and ignores connections that are already
+// openSockets starts watching in the thread's network namespace, and ignores connections that are already
 // established. With CAP_NET_ADMIN it can buffer more ended connections between two reads.
-func OpenSockets(target netip.AddrPort) (*Sockets, error) {
+func openSockets(target netip.AddrPort) (*Sockets, error) {
 	target = netip.AddrPortFrom(target.Addr().Unmap().WithZone(""), target.Port())
 	watch, err := sockets.OpenWatch(target)
 	if err != nil {
@@ -63,10 +63,10 @@ func OpenSockets(target netip.AddrPort) (*Sockets, error) {
 	return w, nil
 }
 
-// OpenBatchedSockets is like OpenSockets, but Read may wait for up to an eighth of timeout to
+// OpenBatchedSockets is like openSockets, but Read may wait for up to an eighth of timeout to
 // share the kernel's walk of its sockets with other watches. Call Read in the same namespace.
 func OpenBatchedSockets(target netip.AddrPort, timeout time.Duration) (*Sockets, error) {
-	w, err := OpenSockets(target)
+	w, err := openSockets(target)
 	if err == nil {
 		w.timeout = timeout
 	}

@@ -106,7 +106,7 @@ func TestOutcomes(t *testing.T) {
 				case uint16:
 					to = netip.AddrPortFrom(to.Addr(), at)
 				}
-				w, err := OpenSockets(to)
+				w, err := openSockets(to)
 				if err != nil {
 					t.Error(err)
 					return
@@ -161,7 +161,7 @@ func TestUnansweredSYNCountsWhileOpen(t *testing.T) {
 		lab.Command(t, "nft add chain ip t i { type filter hook input priority 0 ; }")
 		lab.Command(t, "nft add rule ip t i tcp dport 7 drop")
 		to := netip.MustParseAddrPort("127.0.0.1:7")
-		w, err := OpenSockets(to)
+		w, err := openSockets(to)
 		if err != nil {
 			t.Error(err)
 			return
@@ -206,7 +206,7 @@ func TestCost(t *testing.T) {
 		hold := func(c *net.TCPConn) { t.Cleanup(func() { c.Close() }) }
 		sink := serve(t, "127.0.0.1:0", hold)
 		other := serve(t, "127.0.0.1:0", hold)
-		w, err := OpenSockets(sink)
+		w, err := openSockets(sink)
 		if err != nil {
 			t.Error(err)
 			return
