@@ -36,7 +36,7 @@ type processOptions struct {
 	Min int `yaml:"min" default:"1" min:"0"`
 
 	// Another node takes over as soon as the process exits, without waiting for `fall`. Use it for a proxy such as nginx.
-	WatchExit bool `yaml:"watch_exit" since:"0.9"`
+	WatchExit bool `yaml:"watch_exit"`
 }
 
 func (o *processOptions) Problems() checks.Problems {

@@ -19,16 +19,16 @@ type haproxyOptions struct {
 	Frontend string `yaml:"frontend"`
 
 	// The check is degraded while a connection or rate limit of HAProxy locks out new clients, so that you learn of a full proxy.
-	WatchMaxconn bool `yaml:"watch_maxconn" since:"0.5"`
+	WatchMaxconn bool `yaml:"watch_maxconn"`
 
 	// Another node takes over as soon as HAProxy exits, without waiting for `fall`. A restart is then a move, and a reload is not.
 	// The key needs `socket`.
-	WatchExit bool `yaml:"watch_exit" since:"0.9"`
+	WatchExit bool `yaml:"watch_exit"`
 
 	// The check reads the state of the servers four times a second, and does not wait for `fall` or `rise`, because HAProxy has
 	// confirmed it. A node that has only backup servers left gives way to a node that has active ones. A backend without servers
 	// fails.
-	WatchServers bool `yaml:"watch_servers" since:"0.9"`
+	WatchServers bool `yaml:"watch_servers"`
 
 	// At least this many servers must be up, not counting backups. By default HAProxy's own verdict decides, which is "up" even for
 	// a backend without servers.

@@ -35,7 +35,7 @@ type httpOptions struct {
 	Headers map[string]string `yaml:"headers" secret:"true"`
 
 	// The request carries this body, usually with `method: POST`. Give its `Content-Type` in `headers`.
-	Body string `yaml:"body" since:"0.6" secret:"true"`
+	Body string `yaml:"body" secret:"true"`
 
 	// The response must have one of these status codes. Ranges are allowed, as in `[200-299, 301]`.
 	ExpectStatus []string `yaml:"expect_status" default:"200-299"`

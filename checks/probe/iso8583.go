@@ -77,7 +77,7 @@ type iso8583Options struct {
 	MessageHeaderHex string `yaml:"message_header_hex"`
 
 	// A BCD number of variable length is aligned to this side if it has an odd number of digits.
-	BCDAlign string `yaml:"bcd_align" since:"0.3" default:"right" enum:"right,left"`
+	BCDAlign string `yaml:"bcd_align" default:"right" enum:"right,left"`
 
 	// The check normally adds the fields 7 (time) and 11 (trace number). List here those that the server does not accept.
 	Omit []string `yaml:"omit"`

@@ -32,10 +32,10 @@ type clientTLS struct {
 	SkipVerify bool `yaml:"skip_verify"`
 
 	// The check refuses TLS versions older than this. Lower it only for an old server.
-	MinVersion string `yaml:"min_version" since:"0.3" default:"1.2" enum:"1.0,1.1,1.2,1.3"`
+	MinVersion string `yaml:"min_version" default:"1.2" enum:"1.0,1.1,1.2,1.3"`
 
 	// The check also offers cipher suites with RSA key exchange, CBC-SHA256 or 3DES, which some old servers need.
-	LegacyCiphers bool `yaml:"legacy_ciphers" since:"0.3"`
+	LegacyCiphers bool `yaml:"legacy_ciphers"`
 }
 
 var tlsVersions = map[string]uint16{"1.0": tls.VersionTLS10, "1.1": tls.VersionTLS11, "1.2": tls.VersionTLS12, "1.3": tls.VersionTLS13}

@@ -69,7 +69,7 @@ func (e certificateEnd) warning(warnDays int, now time.Time) string {
 type expiryWarning struct {
 	// rhid raises the alarm `certificate-expiring` when the server's certificate or its chain has fewer days left than this. That
 	// moves no service. Set -1 for no warning.
-	WarnDays int `yaml:"warn_days" since:"0.6" default:"14" min:"-1" max:"3650"`
+	WarnDays int `yaml:"warn_days" default:"14" min:"-1" max:"3650"`
 }
 
 // noExpiryWarning is for the types that have no TLS keys, and so could not turn the warning off.

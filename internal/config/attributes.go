@@ -28,7 +28,7 @@ type Attributes struct {
 
 	// This applies to a route that must beat that of a dead node, which routers without BFD keep until the hold time ends. The
 	// default is like rank 0, with a MED that is lower by one and no prepends.
-	Takeover *Row `yaml:"takeover" since:"0.4"`
+	Takeover *Row `yaml:"takeover"`
 }
 
 // Row is one row of the table.

@@ -137,7 +137,7 @@ type Check struct {
 
 	// The check reaches its target in this [VRF](../how-to/vrf.md); write `default` for the default one. Without the key, it uses
 	// the VRF that has the target's address, or else the node's.
-	VRF string `yaml:"vrf" since:"0.5"`
+	VRF string `yaml:"vrf"`
 
 	// The check's packets carry this firewall mark (`SO_MARK`), which `ip rule` and nftables can match. With 0, the default, they
 	// have none.
@@ -145,7 +145,7 @@ type Check struct {
 
 	// Each connection begins with a PROXY protocol header of this version. Set it if the listener demands one, as with HAProxy's
 	// `accept-proxy`. By default no header is sent.
-	ProxyProtocol string `yaml:"proxy_protocol" since:"0.5" enum:"v1,v2"`
+	ProxyProtocol string `yaml:"proxy_protocol" enum:"v1,v2"`
 
 	// A run that fails counts as a success, and one that succeeds as a failure.
 	Invert bool `yaml:"invert"`
@@ -164,11 +164,11 @@ type Check struct {
 
 	// rhid reads the accept queue of a TCP server on this host, to tell a full server from a hung one. A full server is only
 	// degraded and keeps its route, because the load would fill the next node too. A hung server is down.
-	WatchBacklog bool `yaml:"watch_backlog" since:"0.5"`
+	WatchBacklog bool `yaml:"watch_backlog"`
 
 	// With `watch_backlog`, state here how many connections the server can hold. From three quarters of that, a wrong answer means
 	// that it is full, not broken. For nginx, use `worker_processes` times `worker_connections`.
-	ConnectionLimit int `yaml:"connection_limit" since:"0.6" min:"0" max:"1000000000"`
+	ConnectionLimit int `yaml:"connection_limit" min:"0" max:"1000000000"`
 
 	Options checks.Options `yaml:",inline"` // specific to the type
 

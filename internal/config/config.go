@@ -79,11 +79,11 @@ type Config struct {
 
 	// BGP sessions, VIPs, path probes and health checks use this [Linux VRF](../how-to/vrf.md) instead of the default one. Create
 	// the device before rhid starts.
-	VRF string `yaml:"vrf" since:"0.5"`
+	VRF string `yaml:"vrf"`
 
 	// While the running configuration has this key set, a change that removes a service, VIP, node or DNS name needs `--yes`. That
 	// keeps an outdated file from withdrawing services.
-	ConfirmRemovals bool `yaml:"confirm_removals" since:"0.6"`
+	ConfirmRemovals bool `yaml:"confirm_removals"`
 
 	// This section tunes the [tunnel between the nodes](../how-to/connections.md) that
 	// [`services.keep_connections`](#serviceskeep_connections) uses. You need it only if a default collides with something else on
@@ -150,11 +150,11 @@ type Cluster struct {
 
 	// Each standby [tests whether it would accept clients](../how-to/standbys.md), so that you learn of a wrong firewall rule or
 	// listener before a failover. rhid adds rules to the host's kernel for this.
-	StandbyProbes bool `yaml:"standby_probes" since:"0.6"`
+	StandbyProbes bool `yaml:"standby_probes"`
 
 	// Path probes or service probes must be lost for this long before rhid moves a service. A shorter time ends an outage sooner,
 	// but lets a brief disturbance cause a failover.
-	LossTime time.Duration `yaml:"loss_time" since:"0.4" default:"2s" min:"300ms" max:"1m"`
+	LossTime time.Duration `yaml:"loss_time" default:"2s" min:"300ms" max:"1m"`
 
 	// In a planned move, the old node waits up to this long for path probes to prove that traffic reaches its successor. Make it
 	// longer than the routers' advertisement intervals between the sites.
@@ -206,7 +206,7 @@ type Endpoint struct {
 	TLS *EndpointTLS `yaml:"tls"`
 
 	// The listener is opened in this VRF. By default it is the VRF that has the listener's address.
-	VRF string `yaml:"vrf" since:"0.5"`
+	VRF string `yaml:"vrf"`
 }
 
 // EndpointTLS is the server certificate of an Endpoint.
@@ -293,7 +293,7 @@ type BGP struct {
 
 	// While the session with a router is down, rhid keeps the host's static routes off that router, if they have a next hop at
 	// another one. Set it on hosts with [a routed link to each of two routers](../how-to/bgp.md#a-routed-link-to-each-router).
-	TrackGateways bool `yaml:"track_gateways" since:"0.9"`
+	TrackGateways bool `yaml:"track_gateways"`
 }
 
 // BMP is the collector (RFC 7854) to which routers report the VIP routes that they accepted.
@@ -346,10 +346,10 @@ type Kernel struct {
 	// With `next_hop: tier`, this reserves the first of [`kernel.tiers`](#kerneltiers) for a standby that replaces a silent node in
 	// its own site, so that clients do not wait for the dead interval. Rank 0 then has the second tier, as in
 	// `tiers: [5, 10, 100, 200]`. It takes effect only if `kernel.ospf.dead_interval` is set.
-	TakeoverTier bool `yaml:"takeover_tier" since:"0.7"`
+	TakeoverTier bool `yaml:"takeover_tier"`
 
 	// This tells rhid how the routing daemon's adjacency with the routers is set up.
-	OSPF OSPF `yaml:"ospf" since:"0.7"`
+	OSPF OSPF `yaml:"ospf"`
 }
 
 // Readback selects the local routing daemons to query, and their sockets.
@@ -436,7 +436,7 @@ type Site struct {
 
 	// This describes the OSPF link of the site's nodes where it differs from [`kernel.ospf`](#kernelospf), such as the site's own
 	// area.
-	OSPF OSPFLink `yaml:"ospf" since:"0.8"`
+	OSPF OSPFLink `yaml:"ospf"`
 }
 
 // Router is a BGP neighbour.
@@ -520,11 +520,11 @@ type Router struct {
 
 	// rhid encodes [`nodes.link_bandwidth`](#nodeslink_bandwidth) as an integer instead of a floating-point number. FRR before 8.1
 	// needs that.
-	IntegerBandwidth bool `yaml:"integer_bandwidth" since:"0.4"`
+	IntegerBandwidth bool `yaml:"integer_bandwidth"`
 
 	// The node declares this role for itself in an eBGP session (RFC 9234). Set it if the router demands one. By default the node
 	// declares none.
-	Role string `yaml:"role" since:"0.5" enum:"customer,rs-client,peer"`
+	Role string `yaml:"role" enum:"customer,rs-client,peer"`
 }
 
 // Node is a load-balancer host.
@@ -576,10 +576,10 @@ type Node struct {
 	Links []Link `yaml:"links"`
 
 	// The node uses this VRF instead of the top-level `vrf`. Write `default` for the default VRF.
-	VRF string `yaml:"vrf" since:"0.5"`
+	VRF string `yaml:"vrf"`
 
 	// This describes the node's OSPF link where it differs from its site's, such as another name of the interface.
-	OSPF OSPFLink `yaml:"ospf" since:"0.8"`
+	OSPF OSPFLink `yaml:"ospf"`
 }
 
 // Service is a business service.
@@ -596,11 +596,11 @@ type Service struct {
 
 	// Clients use these TCP ports. The nodes send [service probes](path-probes.md) to them, and so find faults that a local health
 	// check misses, such as a firewall rule.
-	Ports []int `yaml:"ports" since:"0.4" min:"1" max:"65535"`
+	Ports []int `yaml:"ports" min:"1" max:"65535"`
 
 	// Clients use these UDP ports. While path probes are lost, the active node watches the traffic there to decide whether the
 	// service still works.
-	UDPPorts []int `yaml:"udp_ports" since:"0.5" min:"1" max:"65535"`
+	UDPPorts []int `yaml:"udp_ports" min:"1" max:"65535"`
 
 	// This matters if each VIP is [checked separately](configuration.md#several-vips), by servers at `vip:PORT`. With `all`, the
 	// service is up only while all its VIPs pass, and with `any` while one does. With `per-vip`, each VIP fails over by itself.
@@ -652,7 +652,7 @@ type Service struct {
 
 	// Set this if only one node passes the health check at a time, as with a database's primary. rhid then does not report the
 	// failing check of the other nodes as a fault.
-	Exclusive bool `yaml:"exclusive" since:"0.5"`
+	Exclusive bool `yaml:"exclusive"`
 
 	// This says whether and when a recovered node takes the service back, which VRRP calls preemption.
 	Failback Failback `yaml:"failback"`
@@ -681,7 +681,7 @@ type Service struct {
 
 	// This ranks the nodes by numbers that failing checks can lower, as keepalived's priorities and weights do. It takes precedence
 	// over [`services.order`](#servicesorder).
-	Preference *Preference `yaml:"preference" since:"0.5"`
+	Preference *Preference `yaml:"preference"`
 
 	// For each node named here, this service advertises the given Mbit/s instead of [`nodes.link_bandwidth`](#nodeslink_bandwidth).
 	// With 0 it advertises none.
@@ -715,7 +715,7 @@ type Failback struct {
 
 	// Traffic returns to the recovered node in steps of 10 % over this time, instead of all at once. That needs BGP, and routers
 	// that [weight their routes](../how-to/groups.md). With 0, there are no steps.
-	Ramp time.Duration `yaml:"ramp" since:"0.3" max:"24h"`
+	Ramp time.Duration `yaml:"ramp" max:"24h"`
 }
 
 // Metric is MED or kernel metric by rank: base + rank × step.

@@ -36,7 +36,7 @@ type DNS struct {
 
 	// This tunes how the sites measure their round trips to resolvers, for names that have `latency` in
 	// [`dns.zones.names.prefer`](#dnszonesnamesprefer).
-	Latency DNSLatency `yaml:"latency" since:"0.4"`
+	Latency DNSLatency `yaml:"latency"`
 
 	// This names the files that give each client network's region and ISP. Without them, rhid cannot steer by either, and the
 	// weights decide.
@@ -88,7 +88,7 @@ type DNSZone struct {
 	Names []DNSName `yaml:"names" required:"true"`
 
 	// These static records are the same for all clients. You may need them to have certificates issued.
-	Records []DNSRecord `yaml:"records" since:"0.4"`
+	Records []DNSRecord `yaml:"records"`
 }
 
 // DNSName is a steered name.
@@ -124,10 +124,10 @@ type DNSName struct {
 
 	// A response has up to this many addresses, the best first, so that a client can try another by itself. Raise it only if every
 	// site may take any client, because resolvers reorder addresses, and each then gets a similar part of the clients.
-	MaxAddresses int `yaml:"max_addresses" since:"0.6" default:"1" min:"1" max:"4"`
+	MaxAddresses int `yaml:"max_addresses" default:"1" min:"1" max:"4"`
 
 	// This lets the name send a share of its clients away from a busy link or a weakened site. By default the name never sheds.
-	Shed *DNSNameShed `yaml:"shed" since:"0.6"`
+	Shed *DNSNameShed `yaml:"shed"`
 }
 
 // DNSAnswer is one address of a name.

@@ -20,57 +20,57 @@ type DNSClients struct {
 	MMDB string `yaml:"mmdb" default:""`
 
 	// This says which column of `file` holds what, if rhid cannot tell from the headers.
-	Columns *DNSClientColumns `yaml:"columns" since:"0.4"`
+	Columns *DNSClientColumns `yaml:"columns"`
 
 	// Use this to combine several sources. A client's region and its ISP each come from the first file that has them, so put your
 	// exceptions first.
-	Files []DNSClientFile `yaml:"files" since:"0.4"`
+	Files []DNSClientFile `yaml:"files"`
 
 	// For each region in [`dns.regions`](#dnsregions), list what the files call its parts, as in `north: [CN-BJ, CN-HE]`.
-	RegionLabels map[string][]string `yaml:"region_labels" since:"0.4"`
+	RegionLabels map[string][]string `yaml:"region_labels"`
 
 	// For each ISP that the answers name, list what the files call it, as in `telecom: [AS4134]`.
-	ISPLabels map[string][]string `yaml:"isp_labels" since:"0.4"`
+	ISPLabels map[string][]string `yaml:"isp_labels"`
 }
 
 // DNSClientFile is one of several sources of the clients' locations.
 type DNSClientFile struct {
 	// This is a CSV file, or a plain list with one prefix or address range on each line.
-	File string `yaml:"file" since:"0.4"`
+	File string `yaml:"file"`
 
 	// This is a MaxMind database with the City, Country, ISP, ASN or Enterprise layout.
-	MMDB string `yaml:"mmdb" since:"0.4"`
+	MMDB string `yaml:"mmdb"`
 
 	// This says which column of `file` holds what, if rhid cannot tell from the headers.
-	Columns *DNSClientColumns `yaml:"columns" since:"0.4"`
+	Columns *DNSClientColumns `yaml:"columns"`
 
 	// Every network in `file` belongs to this region. Use it for a list that has no such column.
-	Region string `yaml:"region" since:"0.4"`
+	Region string `yaml:"region"`
 
 	// Every network in `file` belongs to this ISP. Use it for a list that has no such column.
-	ISP string `yaml:"isp" since:"0.4"`
+	ISP string `yaml:"isp"`
 }
 
 // DNSClientColumns names the columns of a CSV file, each by its header or by its number from 1.
 type DNSClientColumns struct {
 	// This column holds the network as a prefix, a range or a single address. Give each column by its header, or by its number,
 	// counted from 1.
-	Prefix string `yaml:"prefix" since:"0.4"`
+	Prefix string `yaml:"prefix"`
 
 	// This column holds the netmask or prefix length, if the `prefix` column has only an address.
-	Mask string `yaml:"mask" since:"0.4"`
+	Mask string `yaml:"mask"`
 
 	// This column holds the first address of a range. Use it with `end`, in place of `prefix`.
-	Start string `yaml:"start" since:"0.4"`
+	Start string `yaml:"start"`
 
 	// This column holds the last address of the range that begins at `start`.
-	End string `yaml:"end" since:"0.4"`
+	End string `yaml:"end"`
 
 	// This column holds the region. If you name only `isp`, rhid reads no region from the file.
-	Region string `yaml:"region" since:"0.4"`
+	Region string `yaml:"region"`
 
 	// This column holds the ISP. If you name only `region`, rhid reads no ISP from the file.
-	ISP string `yaml:"isp" since:"0.4"`
+	ISP string `yaml:"isp"`
 }
 
 // LoadClients reads the client files, which may take seconds. It returns nil if d is nil or has none.

@@ -106,16 +106,3 @@ func TestDNSErrors(t *testing.T) {
 		}
 	}
 }
-
-// The last good copy must load in version 0.3 after a rollback, unless the operator has used a newer key.
-func TestLatencySectionIsWrittenOnlyIfUsed(t *testing.T) {
-	for keys, written := range map[string]bool{"": false, "latency: {rate: 500}\n  ": false, "latency: {rate: 9}\n  ": true} {
-		cfg, err := parseDNSExample("bj", "zones:", keys+"zones:", "[region, isp] ", "[latency] ")
-		if err != nil {
-			t.Fatal(err)
-		}
-		if text := Text(cfg); strings.Contains(text, "latency:") != written {
-			t.Errorf("with %q, the text is:\n%s", keys, text)
-		}
-	}
-}

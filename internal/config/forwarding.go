@@ -2,7 +2,6 @@ package config
 
 import (
 	"cmp"
-	"reflect"
 	"slices"
 	"time"
 
@@ -54,10 +53,4 @@ func (v *validator) forwarding() {
 	c := &v.cfg.Cluster
 	v.refuse(port == c.Port, at, clash, port, "port")
 	v.refuse(port == c.ProbePort && c.PathProbes, at, clash, port, "probe_port")
-}
-
-// isUnusedKeepConnections reports whether a key is `keep_connections: false` with no keep_connections_for. It is left
-// out of the rendered text, because an older daemon would refuse it.
-func isUnusedKeepConnections(service, value reflect.Value, info strict.FieldInfo) bool {
-	return info.Name == "keep_connections" && value.IsZero() && service.FieldByName("KeepConnectionsFor").IsZero()
 }

@@ -33,7 +33,4 @@ func TestForwardingDefaults(t *testing.T) {
 	if absent.Tunnel() != *empty.Forwarding {
 		t.Errorf("without the section: %+v, with an empty one: %+v", absent.Tunnel(), empty.Forwarding)
 	}
-	if text := Text(absent); strings.Contains(text, "keep_connections") || strings.Contains(text, "forwarding") {
-		t.Errorf("an older daemon would refuse:\n%s", text)
-	}
 }

@@ -43,7 +43,7 @@ type Link struct {
 
 	// This single health check, usually a [utilisation check](#utilisation-check), fails while the link is busy. DNS names with
 	// [`dns.zones.names.shed.links`](#dnszonesnamesshedlinks) then send some clients elsewhere.
-	Load *CheckRef `yaml:"load" since:"0.6"`
+	Load *CheckRef `yaml:"load"`
 }
 
 // linkInterval is the default interval of a link's inline check: a window of 50 probes takes 15 s, and

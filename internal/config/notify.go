@@ -139,11 +139,11 @@ type SNMP struct {
 
 	// Each node appends its name to `engine_id`, so that SNMPv3 traps are accepted even if the nodes' clocks differ. Create the user
 	// at the receiver once for each node.
-	EnginePerNode bool `yaml:"engine_per_node" since:"0.3"`
+	EnginePerNode bool `yaml:"engine_per_node"`
 
 	// rhid sends INFORM requests instead of traps, and repeats them until the receiver acknowledges them. Prefer this, because
 	// nobody notices a lost trap.
-	Inform bool `yaml:"inform" since:"0.4"`
+	Inform bool `yaml:"inform"`
 }
 
 const (

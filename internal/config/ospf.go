@@ -13,22 +13,22 @@ type OSPF struct {
 
 	// The routers keep the routes of a silent host for this long, unless BFD notices it first. Hellos are sent four times as often.
 	// Write `40s` if the routers must keep OSPF's default timers. If you state nothing, rhid prints and assumes 4 s.
-	DeadInterval time.Duration `yaml:"dead_interval" since:"0.7" min:"2s" max:"1h"`
+	DeadInterval time.Duration `yaml:"dead_interval" min:"2s" max:"1h"`
 
 	// With this, the routing daemon and the routers watch their adjacency with BFD, which notices a silent host within a second. By
 	// default there is no BFD.
-	BFD *OSPFBFD `yaml:"bfd" since:"0.7"`
+	BFD *OSPFBFD `yaml:"bfd"`
 
 	// The first line of this file is the key with which the routing daemon and the routers authenticate their OSPF packets.
-	PasswordFile string `yaml:"password_file" since:"0.7"`
+	PasswordFile string `yaml:"password_file"`
 
 	// OSPFv3 uses that key too. Turn this off if the hosts and the routers have
 	// [no kind of OSPFv3 authentication in common](../how-to/ospf.md#authentication).
-	OSPF6Key bool `yaml:"ospf6_key" since:"0.8" default:"true"`
+	OSPF6Key bool `yaml:"ospf6_key" default:"true"`
 
 	// The printed configurations use the commands of this version of FRR, which matters before 8.3. Give the version on the hosts
 	// and routers, such as `8.4`. The default is 8.3 or later.
-	FRRVersion string `yaml:"frr_version" since:"0.8"`
+	FRRVersion string `yaml:"frr_version"`
 }
 
 // OSPFBFD has the timers of the BFD session that watches an OSPF adjacency.

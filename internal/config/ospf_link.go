@@ -24,24 +24,24 @@ const (
 // An empty field is not stated, so nothing may be concluded from it.
 type OSPFLink struct {
 	// The link belongs to this OSPF area, which you write as `10` or `0.0.0.10`. The default is the backbone, area 0.
-	Area string `yaml:"area" since:"0.8"`
+	Area string `yaml:"area"`
 
 	// Write `nssa` if the area is a not-so-stubby area. Both ends must agree, or they form no adjacency. A stub area cannot carry
 	// VIPs. The default is a normal area.
-	AreaType string `yaml:"area_type" since:"0.8" enum:"normal,nssa"`
+	AreaType string `yaml:"area_type" enum:"normal,nssa"`
 
 	// This is the link's network type, on which both ends must agree. Use `broadcast` on a LAN that several hosts or routers share.
 	// If you state nothing, [`rhid config router` chooses](../how-to/ospf.md#print-the-configuration).
-	Network string `yaml:"network" since:"0.8" enum:"broadcast,point-to-point"`
+	Network string `yaml:"network" enum:"broadcast,point-to-point"`
 
 	// The host reaches its routers through this interface.
-	Interface string `yaml:"interface" since:"0.8"`
+	Interface string `yaml:"interface"`
 
 	// The routers reach the hosts through this interface.
-	RouterInterface string `yaml:"router_interface" since:"0.8"`
+	RouterInterface string `yaml:"router_interface"`
 
 	// The routers run this software, so their configuration is printed in its language.
-	RouterVendor string `yaml:"router_vendor" since:"0.8" enum:"frr,bird,cisco,huawei,h3c,nxos,eos,junos"`
+	RouterVendor string `yaml:"router_vendor" enum:"frr,bird,cisco,huawei,h3c,nxos,eos,junos"`
 }
 
 // IsNSSA reports whether the area is a not-so-stubby area (RFC 3101).

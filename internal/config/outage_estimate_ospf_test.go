@@ -89,10 +89,3 @@ func TestWrongOSPFKeys(t *testing.T) {
 		}
 	}
 }
-
-// An older daemon must be able to load the saved text.
-func TestUnusedOSPFKeysAreNotWritten(t *testing.T) {
-	if text := Text(mustParse(t, ospfText("", "", ""))); strings.Contains(text, "ospf") || strings.Contains(text, "takeover_tier") {
-		t.Errorf("an unused key is written:\n%s", text)
-	}
-}

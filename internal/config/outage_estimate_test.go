@@ -108,8 +108,4 @@ func TestUDPPorts(t *testing.T) {
 	if diff := cmp.Diff([]int{53, 443}, cfg.Services[0].UDPPorts); diff != "" {
 		t.Error(diff)
 	}
-	// An older daemon must be able to load the saved text.
-	if text := Text(mustParse(t, pairText("", "", "asn: 65000", "ports: [53]"))); strings.Contains(text, "udp_ports") {
-		t.Errorf("the unused key is written:\n%s", text)
-	}
 }

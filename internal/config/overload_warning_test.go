@@ -193,11 +193,3 @@ func TestWrongLimitWatches(t *testing.T) {
 		}
 	}
 }
-
-// An older daemon must be able to load the text, and a check must keep its fingerprint.
-func TestTextOmitsUnusedLimitWatches(t *testing.T) {
-	if text := Text(mustParse(t, overloadText("check: {type: haproxy, socket: /run/h, backend: b}"))); strings.Contains(text, "watch_") ||
-		strings.Contains(text, "connection_limit") {
-		t.Errorf("an unused key is written:\n%s", text)
-	}
-}

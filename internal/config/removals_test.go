@@ -87,16 +87,3 @@ func TestRemovalsNameWhatClientsLose(t *testing.T) {
 		}
 	}
 }
-
-// A daemon of 0.5.0 refuses a key that it does not know, and is sent this text for a preview.
-func TestTextLeavesOutConfirmRemovalsUnlessItIsSet(t *testing.T) {
-	for value, want := range map[string]bool{"true": true, "false": false} {
-		cfg, err := Parse("rhid.yaml", []byte(strings.Replace(protectedFile, "true", value, 1)), nil)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if got := strings.Contains(Text(cfg), "confirm_removals"); got != want {
-			t.Errorf("confirm_removals: %s gives\n%s", value, Text(cfg))
-		}
-	}
-}

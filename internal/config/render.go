@@ -43,21 +43,11 @@ type renderer struct {
 	omits func(section, value reflect.Value, info strict.FieldInfo) bool
 }
 
-// forLoading returns the renderer for a text that will be parsed again. It also leaves out the defaults of the
-// cluster section, because an older daemon refuses keys that it does not know.
-func forLoading() renderer {
-	return renderer{omits: func(section, value reflect.Value, info strict.FieldInfo) bool {
-		return isUnused(section, value, info) || (section.Type() == reflect.TypeFor[Cluster]() && scalar(value).Value == info.Default)
-	}}
-}
+// forLoading returns the renderer for a text that will be parsed again.
+func forLoading() renderer { return renderer{omits: isUnused} }
 
-// forShowing returns the renderer for a text that people read. It masks secrets, and leaves out a probe_port that
-// equals port, which is valid only as a default.
-func forShowing() renderer {
-	return renderer{masks: true, omits: func(section, value reflect.Value, info strict.FieldInfo) bool {
-		return isUnused(section, value, info) || (info.Name == "probe_port" && value.Equal(section.FieldByName("Port")))
-	}}
-}
+// forShowing returns the renderer for a text that people read, which masks secrets.
+func forShowing() renderer { return renderer{masks: true, omits: isUnused} }
 
 func (w renderer) render(cfg any) []byte { return dump(w.fields(reflect.ValueOf(cfg).Elem())) }
 
@@ -88,10 +78,12 @@ func (w renderer) fields(v reflect.Value) *yaml.Node {
 	return out
 }
 
-// isUnused reports whether a key is left out of every rendering. That includes a key of a later version that has its
-// default, so that the text loads in an older daemon.
+// isUnused reports whether a key is left out of every rendering. That includes a new key that has its default, so that
+// the last release can load the text, and a probe_port that equals port, which is valid only as a default.
 func isUnused(section, value reflect.Value, info strict.FieldInfo) bool {
-	return omit(value, info) || (info.Since != "" && isDefault(value, info)) || isUnusedKeepConnections(section, value, info)
+	isNewDefault := info.Since != "" && isDefault(value, info)
+	isSharedPort := info.Name == "probe_port" && value.Equal(section.FieldByName("Port"))
+	return omit(value, info) || isNewDefault || isSharedPort
 }
 
 // isDefault reports whether a key has its default value. A section has it if all its keys do.
@@ -138,7 +130,7 @@ func omit(v reflect.Value, info strict.FieldInfo) bool {
 	switch {
 	case v.Kind() == reflect.Struct:
 		_, isText := v.Interface().(encoding.TextMarshaler)
-		return isText
+		return isText || len(forLoading().fields(v).Content) == 0
 	case v.CanInt():
 		return info.Min != "" && info.Min != "0"
 	}

@@ -74,16 +74,6 @@ func TestGossipOnDefaultProbePortCanBeShown(t *testing.T) {
 	}
 }
 
-// `config diff` sends this text to a daemon that may be older and refuses unknown keys.
-func TestTextOmitsDefaultClusterKeys(t *testing.T) {
-	text := Text(mustParse(t, clusterText("convergence_time: 9s", "ab")))
-	for key, want := range map[string]bool{"path_probes": false, "probe_port": false, "unverified_handover": false, "convergence_time": true} {
-		if strings.Contains(text, key) != want {
-			t.Errorf("%s: want present %v in\n%s", key, want, text)
-		}
-	}
-}
-
 func TestNameCutOffFromItsWildcard(t *testing.T) {
 	for _, tt := range []struct{ names, record, want string }{
 		{"", "_acme-challenge.pay.app", "pay.app.g.test. no longer gets the answers of *.app.g.test."},

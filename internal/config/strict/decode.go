@@ -232,7 +232,7 @@ type FieldInfo struct {
 	Required bool
 	Secret   bool   // not to be printed
 	ASN      bool   // an AS number, which may be in asdot notation
-	Since    string // the version that added the key, where older daemons would refuse its default
+	Since    string // the coming version, for a key that the last release does not know
 	Default  string
 	HasDef   bool
 	Enum     []string
