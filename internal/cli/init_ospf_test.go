@@ -111,7 +111,7 @@ func TestFileOfInitKnowsTheLink(t *testing.T) {
 			}
 		}
 		for name, text := range files {
-			if strings.Contains(text, "0.6.0") || strings.Count(text, "route-map RHID-OSPF permit 10\n") > 1 {
+			if strings.Count(text, "route-map RHID-OSPF permit 10\n") > 1 {
 				t.Errorf("%s: %s has lines for an upgrade:\n%s", software, name, text)
 			}
 		}

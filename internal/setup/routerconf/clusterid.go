@@ -49,8 +49,7 @@ func defaultClusterID(cfg *config.Config, r *router) clusterID {
 // name returns the name of one of the cluster's objects, such as RHID-1A2B3C4D-VIPS.
 func (id clusterID) name(object string) string { return fmt.Sprintf("RHID-%s-%s", id, object) }
 
-// describe returns the description of a session. It does not begin with "rhid on", because the --removals of 0.6.0
-// takes every such session for its own.
+// describe returns the description of a session.
 func (id clusterID) describe(s session) string {
 	return fmt.Sprintf("cluster %s: rhid on %s", id, s.node)
 }

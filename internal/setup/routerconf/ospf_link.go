@@ -191,9 +191,9 @@ func CheckArea(area string) error {
 	return err
 }
 
-// warnOfLostAdjacency begins a text with a warning if loading it ends the adjacency on an interface, or may do so.
+// warnOfLostAdjacency begins a text with a warning if loading it over Options.Current ends the adjacency on an interface.
 func warnOfLostAdjacency(t *text, h host, device, side string) {
-	if h.isFresh {
+	if t.options.Current == "" {
 		return
 	}
 	var changes []string
@@ -203,11 +203,7 @@ func warnOfLostAdjacency(t *text, h host, device, side string) {
 	if changes == nil {
 		return
 	}
-	if t.options.Current == "" {
-		t.comment("WARNING: loading this over a configuration of rhid 0.6.0 or earlier ends the OSPF adjacency, because")
-	} else {
-		t.comment("WARNING: loading this ends the OSPF adjacency on %s, because", device)
-	}
+	t.comment("WARNING: loading this ends the OSPF adjacency on %s, because", device)
 	t.comment("%s.", strings.Join(distinct(changes), ", and "))
 	t.comment("It returns when both ends have their new configurations. Drain the nodes on this link first.")
 }
@@ -217,14 +213,11 @@ type linkSettings struct {
 	network, dead, key string
 }
 
-// changesFrom describes how the link differs from Options.Current, or else from what 0.6.0 printed.
+// changesFrom describes how the link differs from Options.Current.
 func (l *link) changesFrom(t *text, f family, device string) (changes []string) {
-	old := linkSettings{network: PointToPoint, dead: "4"}
-	if t.options.Current != "" {
-		var runs bool
-		if old, runs = t.current.ospfSettings(f, device); !runs {
-			return nil
-		}
+	old, runs := t.current.ospfSettings(f, device)
+	if !runs {
+		return nil
 	}
 	if old.network != l.network {
 		changes = append(changes, fmt.Sprintf("the link becomes %s (--network %s keeps it)", l.network, old.network))

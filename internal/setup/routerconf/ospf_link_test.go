@@ -91,7 +91,7 @@ func TestTextSaysFirstThatItEndsAnAdjacency(t *testing.T) {
 			{node: "b1"},
 			{node: "b1", ospf: "bfd: {}", current: plain},
 			{node: "b1", ospf: securedOSPF, key: "old", current: secured},
-			{node: "a1", want: "the link becomes broadcast"},
+			{node: "a1"},
 			{node: "a1", current: strings.ReplaceAll(plain, "10.2.0.11", "10.1.0.11"), want: "the link becomes broadcast"},
 			{node: "b1", ospf: "dead_interval: 8s", current: plain, want: "the dead interval becomes 8 s"},
 			{node: "b1", ospf: securedOSPF, current: plain, want: "it gets a key"},
