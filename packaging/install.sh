@@ -38,8 +38,6 @@ for unit in rhid.service rhid-dns.service rhid-exec.service rhid-exec.socket rhi
 done
 relocate systemd/exec-user.conf | put 644 lib/rhid/exec-user.conf
 relocate systemd/stop-post | put 755 libexec/rhid/stop-post
-# Units and drop-ins that were written for releases up to 0.6.0 name this path.
-ln -sfn ../../libexec/rhid/stop-post "$root/lib/rhid/stop-post"
 relocate nfpm/postinstall.sh | put 755 lib/rhid/setup
 put 644 lib/rhid/needrestart.conf <packaging/needrestart/rhid.conf
 put 644 lib/sysusers.d/rhid.conf <packaging/systemd/sysusers.conf

@@ -19,8 +19,4 @@ find "$target/lab" -name '*.conf' -exec sed -i 's/lab-only-password/<password>/'
 # The source is not installed, so the links to it become plain paths.
 sed -i -E 's#\[(`[^`]+`)\]\(\.\./([^)]+\.go)\)#\1 in \2#' "$target/maintainers/rules.md"
 
-# `make install` of releases up to 0.6.0 left these files here.
-rm -f "$target"/lab/containerlab/*/{gossip.keys,bgp.pw}
-
-packaging/moved-pages.sh "$target/docs"
 install -D -m 644 -t "$target/examples" packaging/examples/*.yaml

@@ -19,7 +19,7 @@ type fields = map[string]any
 type target struct {
 	instance string
 	labels   string // the operator's, each with a leading comma
-	info     string // the labels of rhid_cluster_info; empty for a daemon of 0.5.0
+	info     string // the labels of rhid_cluster_info
 
 	// history has a character for each minute: the node answers (1), is down (0), or is no target (-).
 	history string
@@ -128,8 +128,6 @@ func TestSilentClusterPages(t *testing.T) {
 			pairs(clusterA, clusterA, `,cluster="x"`, `,cluster="y"`, down), []string{clusterDown + `,cluster_id="a",cluster="x"`},
 		},
 		"targets vanish":   {pairs(clusterA, clusterB, "", "", gone), []string{clusterDown + `,cluster_id="a"`}},
-		"0.5.0":            {pairs("", "", `,env="x"`, `,env="y"`, down), []string{clusterDown + `,env="x"`}},
-		"0.5.0 vanishes":   {pairs("", "", `,env="x"`, `,env="y"`, gone), []string{clusterDown + `,env="x"`}},
 		"never answered":   {[]target{node("a1", clusterA, "", "0000"), node("a2", clusterA, "", "0000")}, []string{clusterDown}},
 		"after hours":      {[]target{node("a1", clusterA, "", "110"+hours)}, []string{clusterDown + `,cluster_id="a"`}},
 		"a single node":    {[]target{node("a1", single, "", down), node("b1", single, "", up)}, []string{clusterDown + `,cluster_id="a1"`}},
@@ -171,7 +169,6 @@ func TestAlertsKeepClustersApart(t *testing.T) {
 	}{
 		"without labels": {target{info: clusterA}, target{info: clusterB}, `,cluster_id="a"`},
 		"with labels":    {target{info: clusterA, labels: `,env="x"`}, target{info: clusterB}, `,cluster_id="a",env="x"`},
-		"0.5.0":          {target{labels: `,env="x"`}, target{labels: `,env="y"`}, `,env="x"`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			a := target{instance: "a1", info: tt.a.info, labels: tt.a.labels, history: "1111"}

@@ -35,7 +35,6 @@ func common() map[string]string {
 		"/usr/lib/systemd/system/rhid-drill.service":     "-rw-r--r--",
 		"/usr/lib/systemd/system/rhid-drill.timer":       "-rw-r--r--",
 		"/usr/libexec/rhid/stop-post":                    "-rwxr-xr-x",
-		"/usr/lib/rhid/stop-post":                        "lrwxrwxrwx",
 		"/usr/lib/rhid/exec-user.conf":                   "-rw-r--r--",
 		"/usr/lib/sysusers.d/rhid.conf":                  "-rw-r--r--",
 		"/usr/lib/sysctl.d/60-rhid.conf":                 "-rw-r--r--",
@@ -93,7 +92,6 @@ func TestPackages(t *testing.T) {
 	})
 	t.Run("rpm holds what it should", func(t *testing.T) {
 		want := common()
-		want["/usr/lib/rhid/stop-post"] = "l---------" // nfpm records no mode for a link, and Linux uses none.
 		want["/usr/share/zsh/site-functions/_rhid"] = "-rw-r--r--"
 		want["/usr/share/licenses/rhid/LICENSE"] = "-rw-r--r--"
 		want["/usr/share/licenses/rhid/THIRD_PARTY_NOTICES"] = "-rw-r--r--"
@@ -131,7 +129,7 @@ func TestPackages(t *testing.T) {
 		}
 	})
 	t.Run("the whole manual is packaged", func(t *testing.T) {
-		want := append(testfile.List(t, "..", "docs"), doclinks.ReleasedPages()...)
+		want := testfile.List(t, "..", "docs")
 		got := testfile.List(t, filepath.Join(root, "usr/share/doc/rhid"), "docs")
 		if d := cmp.Diff(slices.Sorted(slices.Values(want)), slices.Sorted(slices.Values(got))); d != "" {
 			t.Errorf("(-tree +package):\n%s", d)

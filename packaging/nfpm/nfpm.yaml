@@ -60,8 +60,6 @@ contents:
   - {src: packaging/systemd/rhid-drill.timer, dst: /usr/lib/systemd/system/rhid-drill.timer, file_info: {mode: 0644}}
   # SELinux labels the files in /usr/libexec as programs, and those in /usr/lib as libraries.
   - {src: packaging/systemd/stop-post, dst: /usr/libexec/rhid/stop-post, file_info: {mode: 0755}}
-  # Units and drop-ins that were written for releases up to 0.6.0 name this path.
-  - {src: ../../libexec/rhid/stop-post, dst: /usr/lib/rhid/stop-post, type: symlink, file_info: {mode: 0777}}
   - {src: packaging/systemd/exec-user.conf, dst: /usr/lib/rhid/exec-user.conf, file_info: {mode: 0644}}
   - {src: packaging/systemd/sysusers.conf, dst: /usr/lib/sysusers.d/rhid.conf, file_info: {mode: 0644}}
   - {src: packaging/sysctl/60-rhid.conf, dst: /usr/lib/sysctl.d/60-rhid.conf, file_info: {mode: 0644}}

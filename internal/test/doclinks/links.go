@@ -81,11 +81,3 @@ func anchors(markdown string) []string {
 	}
 	return all
 }
-
-// ReleasedPages are the old paths that released messages and alert rules print.
-func ReleasedPages() (paths []string) {
-	for _, name := range []string{"alarms", "audit", "connections", "dns", "groups", "notifications", "operations"} {
-		paths = append(paths, "docs/"+name+".md")
-	}
-	return paths
-}

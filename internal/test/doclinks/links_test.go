@@ -2,10 +2,7 @@ package doclinks
 
 import (
 	"os"
-	"os/exec"
-	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
@@ -36,23 +33,6 @@ func TestMarkdownLinksResolve(t *testing.T) {
 	}
 }
 
-func TestReleasedPathsPointToTheirPages(t *testing.T) {
-	installed := t.TempDir()
-	files := sourceFiles(t)
-	if err := os.Mkdir(filepath.Join(installed, "docs"), 0o700); err != nil {
-		t.Fatal(err)
-	}
-	if out, err := exec.Command(testfile.Root(t)+"/packaging/moved-pages.sh", filepath.Join(installed, "docs")).CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
-	for _, old := range ReleasedPages() {
-		targets := linkTargets(t, installed, old)
-		if len(targets) != 1 || !slices.Contains(files, targets[0]) || filepath.Base(targets[0]) != filepath.Base(old) {
-			t.Errorf("%s links to %q, want only its new location", old, targets)
-		}
-	}
-}
-
 // Messages, comments, units and alert rules name pages by their path in the tree.
 func TestMentionedPagesExist(t *testing.T) {
 	mention := regexp.MustCompile(`docs/[\w./-]+\.(md|yaml|txt|png|svg)\b(#[\w-]+)?`)
@@ -60,9 +40,12 @@ func TestMentionedPagesExist(t *testing.T) {
 	valid := validTargets(t, testfile.Root(t), files)
 	mentions := 0
 	for _, name := range files {
+		if strings.HasPrefix(name, "internal/test/compat/testdata/") { // A release's files name the pages of its own manual.
+			continue
+		}
 		for _, page := range mention.FindAllString(testfile.Read(t, testfile.Root(t), name), -1) {
 			mentions++
-			if !valid[page] && !slices.Contains(ReleasedPages(), page) {
+			if !valid[page] {
 				t.Errorf("%s mentions %s, which does not exist", name, page)
 			}
 		}
