@@ -154,7 +154,7 @@ func (e *examination) askDaemon(cmd *cobra.Command, m *model.Model) {
 			found := slices.Concat((&doctor.Host{Model: m, Running: true}).Examine(), doctor.Configuration(e.cfg, e.node, e.file))
 			d.Findings = doctor.Cluster(e.status, e.cfg, found)
 		}
-		e.add(control.SeverityWarning, "unchecked", "rhid status # the daemon may be busy, or older than this command",
+		e.add(control.SeverityWarning, "unchecked", "rhid status # the daemon may be busy",
 			"the other nodes were not examined: "+err.Error())
 	}
 	if m != nil && m.Digest != e.status.Config.Digest {

@@ -254,7 +254,9 @@ func (c *incident) status(cfg *config.Config) *control.Status {
 			}
 		}
 	}
-	control.UpgradeAlarms(status.Alarms)
+	for i := range status.Alarms {
+		status.Alarms[i].Upgrade()
+	}
 	control.LinkAlarms(status.Alarms, status.Node)
 	return status
 }

@@ -40,8 +40,6 @@ func describeChoice(e *control.Explanation) string {
 	switch role := e.Service.Roles[mainNode]; {
 	case slices.ContainsFunc(candidates, isPinned):
 		return "an operator override keeps it there; see rhid status"
-	case role == "": // an older daemon
-		return ""
 	case role == control.RoleActive && len(e.Service.Holders) == 1:
 		return mainNode + " is its main node"
 	case role == control.RoleActive: // The others have their own lines if anything but the configuration makes them active.
@@ -83,7 +81,7 @@ func printBriefing(p page, e *control.Explanation, now time.Time) {
 
 // printEvidence prints what the state rests on. Equal results from several sites share a line.
 func (b *briefing) printEvidence() {
-	all := b.Service.AllEvidence()
+	all := b.Service.Evidence
 	hasSeveralVIPs := slices.ContainsFunc(all, func(e control.Evidence) bool { return e.VIP != all[0].VIP })
 	var sites sharedLines
 	for _, e := range all {

@@ -45,7 +45,7 @@ func TestImportPrintsNothingAfterAnError(t *testing.T) {
 		"haproxy " + importSample:                       `"haproxy" is not one of keepalived, exabgp, anycast-healthchecker`,
 		"exabgp " + importSample:                        "is it a configuration of exabgp?",
 		sample + " none.conf":                           "open none.conf: no such file",
-		"keepalived importer":                           "not a file: a directory",
+		"keepalived testdata":                           "not a file: a directory",
 		sample + " --node lb-1":                         "is not a host name and an address",
 		sample + " --node a:b=10.1.0.11":                "is not a host name and an address",
 		sample + " --node a=10.1.0.1 --node a=10.1.0.2": "is given twice",

@@ -13,12 +13,12 @@ import (
 	"rhid/internal/test/testfile"
 )
 
-// The command of the upgrade page must give a file of 0.9.0 the settings of a new one, also if it is run twice.
-func TestUpgradePageCorrectsHAProxysTimers(t *testing.T) {
-	page := testfile.Read(t, testfile.Root(t), "docs/how-to/upgrading.md")
+// The command in the changelog must give a file of 0.9.0 the settings of a new one, also if it is run twice.
+func TestChangelogCorrectsHAProxysTimers(t *testing.T) {
+	page := testfile.Read(t, testfile.Root(t), "CHANGELOG.md")
 	command := regexp.MustCompile(`(?s)lb-bj-1# (sed -i .*? haproxy\*\.cfg)\n`).FindStringSubmatch(page)
 	if command == nil {
-		t.Fatal("the page has no command that edits HAProxy's files")
+		t.Fatal("the changelog has no command that edits HAProxy's files")
 	}
 	_, _, files := initFiles(t, flagsWithoutServices+"--vip 10.255.0.10 --port 80 --haproxy 10.9.1.1:90,10.9.1.2:90")
 	dir := t.TempDir()

@@ -58,8 +58,12 @@ func (m *fakePair) Status(context.Context) (control.Status, error) {
 	now := m.holder()
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	atm := control.Service{
+		Name: "atm", Holders: []control.Holder{{Node: now, Exported: 1, Of: 1}},
+		Election: &control.Election{Candidates: []string{"a", "b"}, Elected: []string{now}},
+	}
 	return control.Status{
-		Node: "a", State: "running", Services: []control.Service{{Name: "atm", Holders: []control.Holder{{Node: now, Exported: 1, Of: 1}}}},
+		Node: "a", State: "running", Services: []control.Service{atm},
 		Cluster: &control.Cluster{Intents: slices.Clone(m.intents), Nodes: []control.Node{
 			{Name: "a", Site: "x", Announcing: map[string][]string{"a": {"atm"}}[now]},
 			{Name: "b", Announcing: map[string][]string{"b": {"atm"}}[now]},

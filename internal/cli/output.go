@@ -10,14 +10,13 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/text/width"
 
-	"rhid/internal/api/control"
 	"rhid/internal/report"
 )
 
 func printJSON(w io.Writer, v any) error {
 	enc := json.NewEncoder(w)
 	enc.SetIndent("", "  ")
-	if err := enc.Encode(control.WithAliases(v)); err != nil {
+	if err := enc.Encode(v); err != nil {
 		return fmt.Errorf("writing JSON: %w", err)
 	}
 	return nil

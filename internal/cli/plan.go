@@ -224,7 +224,7 @@ func printOutlook(w page, o services.Outlook) {
 	if len(o.Fail) > 0 {
 		fmt.Fprintf(w, "if %s failed:\n", strings.Join(o.Fail, " and "))
 	}
-	if !w.wide() && o.Changed != nil { // An older daemon sends only the lines, which are shown as they are.
+	if !w.wide() && o.Changed != nil {
 		o.Changes = append(joinEqualChanges(o.Changed), o.Failing...)
 	}
 	for _, c := range o.Changes {

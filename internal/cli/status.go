@@ -205,7 +205,7 @@ func summariseServices(all []control.Service) string {
 			return fmt.Sprintf("%d of %d services are %s", n, len(all), state)
 		}
 	}
-	return count(len(all), "service") // an older daemon reports no states
+	return count(len(all), "service") // There are none, or only those that a reload has removed.
 }
 
 // printNotices lists the alarms and the operator's overrides.

@@ -54,7 +54,9 @@ func sameFaultEverywhere() []control.Alarm {
 	for _, node := range []string{"b", "c", "d", "g"} {
 		alarms = append(alarms, control.Alarm{Code: control.AlarmSteppedDown, What: "atm@" + node, Service: "atm", Detail: node + " failed"})
 	}
-	control.UpgradeAlarms(alarms)
+	for i := range alarms {
+		alarms[i].Upgrade()
+	}
 	control.LinkAlarms(alarms, "a")
 	for i := range alarms {
 		alarms[i].Advice = "See " + alarms[i].Code + "."
@@ -79,14 +81,5 @@ ALARM neighbour-down r2 on f [warning]: refused
 `
 	if diff := cmp.Diff(want, out.String()); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
-	}
-}
-
-func TestAlarmOfAnOlderDaemonGetsAdvice(t *testing.T) {
-	var out strings.Builder
-	alarm := control.Alarm{Code: control.AlarmNodeDead, What: "b"}
-	printAlarms(page{Writer: &out}, []control.Alarm{alarm}, "a", time.Now())
-	if !strings.Contains(out.String(), "Advice: "+alarm.Row().English.Advice) {
-		t.Errorf("no advice:\n%s", &out)
 	}
 }

@@ -34,7 +34,7 @@ func printPaths(p page, all []control.Service, list bool) {
 			}
 		}
 	}
-	if total == 0 { // an older daemon
+	if total == 0 {
 		if list && len(all) > 0 {
 			p.say("VIP paths are unverified: the daemon reports no path probes")
 			fmt.Fprintln(p)
@@ -57,7 +57,7 @@ const notVerified = "no"
 // verifiedText says how far the evidence confirms one VIP of a service: "service" if service probes from every site
 // connect to every port, "clients" if every port is shown to work and clients have shown some, and otherwise "route" or "no".
 func verifiedText(s *control.Service, paths control.Paths) string {
-	evidence := slices.DeleteFunc(slices.Clone(s.AllEvidence()), func(e control.Evidence) bool { return e.VIP != paths[0].VIP })
+	evidence := slices.DeleteFunc(slices.Clone(s.Evidence), func(e control.Evidence) bool { return e.VIP != paths[0].VIP })
 	byClients := func(e control.Evidence) bool {
 		return e.Basis == control.BasisClients || e.Basis == control.BasisDatagrams
 	}
@@ -79,7 +79,7 @@ func verifiedText(s *control.Service, paths control.Paths) string {
 // printEvidence shows what the state of a service rests on, for each VIP and site.
 func printEvidence(p page, s *control.Service) {
 	var rows [][]string
-	for _, e := range s.AllEvidence() {
+	for _, e := range s.Evidence {
 		vip := "-"
 		if e.VIP.IsValid() {
 			vip = e.VIP.String()

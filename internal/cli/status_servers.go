@@ -64,7 +64,7 @@ func printServers(p page, servers *control.Servers) {
 }
 
 func describeUnanswered(nodes []string) string {
-	return "the connections of " + prose.List(nodes, maxListedRows) + " are not known: rhid does not answer there, or is older than 0.10.0"
+	return "the connections of " + prose.List(nodes, maxListedRows) + " are not known: rhid does not answer there"
 }
 
 // serverRole says where a server is active. The other nodes have it as a backup.

@@ -41,8 +41,8 @@ type standbyCount struct {
 	all               []standby
 }
 
-// isProbed reports whether standby probes test a service. A daemon of 0.8.0 shows that only by their results.
-func isProbed(s *control.Service) bool { return s.StandbysProbed || s.Readiness != nil }
+// isProbed reports whether standby probes test a service.
+func isProbed(s *control.Service) bool { return s.StandbysProbed }
 
 func countStandbys(status *control.Status, includes func(*control.Service) bool) (c standbyCount) {
 	nodes := newStandbyNodes(status)
@@ -51,24 +51,19 @@ func countStandbys(status *control.Status, includes func(*control.Service) bool)
 		if !includes(s) {
 			continue
 		}
-		listed, ready := 0, 0
+		ready := 0
 		for _, node := range slices.Sorted(maps.Keys(s.Roles)) {
 			found := nodes.readiness(s, node)
 			if found.State == "" {
 				continue
 			}
 			c.all = append(c.all, standby{found, s.Name})
-			listed++
 			if found.State == control.StandbyReady {
 				ready++
 			}
 		}
-		configured := s.StandbysConfigured
-		if configured == 0 && !s.StandbysProbed { // A daemon of 0.8.0 sends neither.
-			configured = listed
-		}
-		c.configured += configured
-		c.ready += min(ready, configured)
+		c.configured += s.StandbysConfigured
+		c.ready += min(ready, s.StandbysConfigured)
 	}
 	return c
 }

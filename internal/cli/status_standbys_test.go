@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/google/go-cmp/cmp"
 	"github.com/spf13/cobra"
 
 	"rhid/internal/api/control"
@@ -103,26 +102,6 @@ func TestStandbysAreCountedAgainstTheFile(t *testing.T) {
 		if strings.TrimPrefix(got, "a2 is not ready for atm, pos, counter, esign ") != tt.unable {
 			t.Errorf("%v: --wait waits for %q, want %q", tt.states, got, tt.unable)
 		}
-	}
-}
-
-func TestStandbysOfAnOlderDaemonIncludeTheMissingOnes(t *testing.T) {
-	status := fourByFour(map[string]string{"a2": "dead", "b1": "no-router"})
-	status.Services = status.Services[:1]
-	status.Services[0].StandbysConfigured = 0
-	status.Services[0].StandbysProbed = false
-	const want = `standbys: 1 of 3 ready; down: a2; failed: b1
-
-SERVICE  STANDBY  READINESS  WHY
-atm      a2       down       the node does not respond
-atm      b1       failed     no-router
-atm      b2       ready
-
-`
-	var out strings.Builder
-	printStandbys(page{Writer: &out, columns: columns}, status, true)
-	if diff := cmp.Diff(want, out.String()); diff != "" {
-		t.Errorf("(-want +got):\n%s", diff)
 	}
 }
 

@@ -52,7 +52,7 @@ func verify(affected []control.Service) verification {
 
 func (v *verification) addServed(s *control.Service) {
 	v.served++
-	for _, e := range s.AllEvidence() {
+	for _, e := range s.Evidence {
 		if e.State != control.StateUp {
 			v.siteGap = cmp.Or(v.siteGap, s.Name+": "+e.Sentence())
 		} else if !slices.Contains(v.bases, e.Basis) {
@@ -71,7 +71,7 @@ func describeFailure(s *control.Service) string {
 
 // describeStale names evidence from before a move, which proves nothing about the new active node. It returns "" if there is none.
 func describeStale(s *control.Service) string {
-	for _, e := range s.AllEvidence() {
+	for _, e := range s.Evidence {
 		if e.State == control.StateUp && slices.ContainsFunc(e.Nodes, func(node string) bool { return !announces(s, node) }) {
 			return s.Name + ": the last result is from before the move: " + e.Sentence()
 		}
@@ -92,7 +92,7 @@ func evidenceGrace(s, before *control.Service, status *control.Status) time.Dura
 	sendsProbes := func(n control.Node) bool { return slices.Contains(n.Capabilities, cluster.CapabilityPathProbes) }
 	isProbed := slices.ContainsFunc(clusterOf(status).Nodes, sendsProbes)
 	wasServed := before != nil && before.Delivered() == control.DeliveryServed
-	for _, e := range s.AllEvidence() {
+	for _, e := range s.Evidence {
 		switch {
 		case e.State != control.StateUnverified:
 		case wasServed && s.Delivered() == control.DeliveryUnverified:
@@ -108,7 +108,7 @@ func evidenceGrace(s, before *control.Service, status *control.Status) time.Dura
 
 // wasUp reports whether the port and site of an entry were shown to work earlier.
 func wasUp(before *control.Service, e *control.Evidence) bool {
-	return slices.ContainsFunc(before.AllEvidence(), func(old control.Evidence) bool {
+	return slices.ContainsFunc(before.Evidence, func(old control.Evidence) bool {
 		return old.State == control.StateUp && old.VIP == e.VIP && old.Site == e.Site && old.Port == e.Port && old.UDP == e.UDP
 	})
 }

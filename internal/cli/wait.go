@@ -3,7 +3,6 @@ package cli
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -114,11 +113,7 @@ func (w *waiter) poll(ctx context.Context) (pending []string, err error) {
 		if err != nil {
 			return nil, err
 		}
-		unable, err := w.unableToFailBack(ctx, s)
-		if err != nil {
-			return nil, err
-		}
-		pending = append(pending, slices.Concat(refusal, unable, unsettled(s), w.pendingShift(s))...)
+		pending = append(pending, slices.Concat(refusal, unsettled(s), w.pendingShift(s))...)
 	}
 	pending = append(pending, w.followStepDowns()...)
 	return append(pending, w.failingServices()...), w.checkShiftInForce()
@@ -132,15 +127,8 @@ func (w *waiter) selectAffected(ctx context.Context) error {
 		if unrelated || !subject.hasService(s.Name) {
 			continue
 		}
-		if s.Election == nil { // an older daemon, or a service that a reload has removed
-			explanation, err := w.client.Explain(ctx, s.Name)
-			if errors.Is(err, control.ErrNotFound) {
-				continue
-			} else if err != nil {
-				return err
-			}
-			s = explanation.Service
-			s.Election = control.NewElection(&explanation.Decision)
+		if s.Election == nil { // A reload has removed the service.
+			continue
 		}
 		if slices.ContainsFunc(s.Election.Candidates, subject.hasNode) || subject.services != nil {
 			w.affected = append(w.affected, s)

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"time"
@@ -101,29 +100,6 @@ func (w *waiter) wasKeeping(service, node string) bool {
 	before := w.earlier(service)
 	handsOver := func(h control.Handover) bool { return h.Node == node }
 	return before != nil && announces(before, node) && !slices.ContainsFunc(before.Handovers, handsOver)
-}
-
-// unableToFailBack names the failed node that a service would return to, if a fail-back names the service and has not
-// moved it. A fail-back of all services asks only for the returns that are possible. Only a daemon of 0.7.0 needs this,
-// because a later one lists the obstacles.
-func (w *waiter) unableToFailBack(ctx context.Context, s *control.Service) ([]string, error) {
-	hasFailed := func(node string) bool { return s.Roles[node] == control.RoleFailed }
-	if len(w.status.Obstacles) > 0 {
-		return nil, nil
-	}
-	if !w.failback || w.subject == "cluster" || w.hasMoved(s) || !slices.ContainsFunc(s.Election.Candidates, hasFailed) {
-		return nil, nil
-	}
-	explanation, err := w.client.Explain(ctx, s.Name)
-	candidates := explanation.Decision.Candidates
-	for _, c := range candidates {
-		replacesIt := func(other services.Candidate) bool { return other.Chosen && other.Place > c.Place }
-		steppedDown := c.Reason.Code == services.CodeSteppedDown // followStepDowns reports that
-		if hasFailed(c.Node) && !steppedDown && slices.ContainsFunc(candidates, replacesIt) {
-			return []string{fmt.Sprintf("%s: %s cannot take it back: %s", s.Name, c.Node, plainEvidence(c.Reason))}, nil
-		}
-	}
-	return nil, err
 }
 
 // grace returns how long to wait, once the routes have settled, for news that would change the result.

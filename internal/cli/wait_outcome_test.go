@@ -30,12 +30,6 @@ func (s *scriptedCluster) Status(context.Context) (control.Status, error) {
 	return s.statuses[min(int(s.requests.Add(1)), len(s.statuses))-1], nil
 }
 
-func (*scriptedCluster) Explain(context.Context, string) (control.Explanation, error) {
-	return control.Explanation{Decision: services.Decision{Candidates: []services.Candidate{
-		{Node: "b", Place: 1, Chosen: true}, {Node: "a", Reason: services.Reason{Evidence: "connection refused"}},
-	}}}, nil
-}
-
 // webAt returns the status of a pair whose service is active on a node. Its path probes pass, and its service probes are lost.
 func webAt(node string, basis control.Basis, steppedDown ...string) control.Status {
 	vip := netip.MustParsePrefix("10.255.0.10/32")
@@ -107,11 +101,8 @@ func TestWaitFailsUnlessTheCommandHasItsEffect(t *testing.T) {
 		"undrain during the handover is undone": {
 			waiter{subject: "node:a"}, script{handingOver, webAt("b", served, "a")}, time.Minute, "", undone,
 		},
-		"fail-back is not heard":   {failback, script{webAt("b", served, "a"), webAt("b", served, "a")}, 0, "", "web: last resort\n"},
-		"fail-back of what it can": {failback, script{stillBroken, stillBroken}, 0, verified, ""},
-		"fail-back to a failed node": {
-			waiter{subject: "service:web", failback: true}, script{stillBroken, stillBroken}, 0, "", "a cannot take it back: connection refused\n",
-		},
+		"fail-back is not heard":        {failback, script{webAt("b", served, "a"), webAt("b", served, "a")}, 0, "", "web: last resort\n"},
+		"fail-back of what it can":      {failback, script{stillBroken, stillBroken}, 0, verified, ""},
 		"undrain of an unable node":     {undrain, script{unable, unable}, 0, "", cannot + "\n"},
 		"undrain waits for the node":    {undrain, script{unable, unable, webAt("b", served)}, time.Minute, verified, ""},
 		"undrain beside an unable node": {undrain, script{unable, withObstacle("c", true)}, 0, verified, ""},

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"time"
@@ -83,8 +82,6 @@ func outagesSince(cmd *cobra.Command, c *controlhttp.Client, before *control.Sta
 	if err == nil {
 		return before.OwnOutages(all)
 	}
-	if !errors.Is(err, errors.ErrUnsupported) { // A daemon of 0.7.0 runs until the restart that follows an upgrade.
-		cmd.PrintErrln("warning: whether clients failed meanwhile is not known; see rhid audit availability:", err)
-	}
+	cmd.PrintErrln("warning: whether clients failed meanwhile is not known; see rhid audit availability:", err)
 	return nil
 }

@@ -30,25 +30,43 @@ func (s *scripted) Status(context.Context) (control.Status, error) {
 	return control.Status{Services: s.states[n-1 : n]}, nil
 }
 
-// activeOn returns a service of a 0.5.0 daemon that site b reaches at a node, and site a as given.
+// activeOn returns a service without ports that site b reaches at a node, and site a as given.
 func activeOn(node string, stateFromA control.PathState, reachedFromA ...string) control.Service {
 	vip := netip.MustParsePrefix("10.255.0.10/32")
-	state := control.StateUp
-	if stateFromA == control.PathUnreachable {
-		state = control.StateDegraded
+	reached := func(site string, nodes ...string) control.Evidence {
+		return control.Evidence{
+			VIP: vip, Site: site, State: control.StateUp, Basis: control.BasisRoute, Nodes: nodes,
+			Detail: "the route leads to " + strings.Join(nodes, ", "),
+		}
 	}
-	return control.Service{
-		State: state,
-		Name:  "atm", Holders: []control.Holder{{Node: node, Exported: 1, Of: 1}},
+	s := control.Service{
+		State: control.StateUp, Delivery: control.DeliveryServed,
+		Name: "atm", Holders: []control.Holder{{Node: node, Exported: 1, Of: 1}},
 		Election: &control.Election{Candidates: []string{"a1", "b1"}, Elected: []string{node}},
 		Paths: control.Paths{
 			{VIP: vip, Site: "a", State: stateFromA, Nodes: reachedFromA},
 			{VIP: vip, Site: "b", State: control.PathReached, Nodes: []string{node}},
 		},
+		Evidence: []control.Evidence{reached("a", reachedFromA...), reached("b", node)},
 	}
+	fromA := &s.Evidence[0]
+	switch stateFromA {
+	case control.PathUnreachable:
+		s.State = control.StateDegraded
+		s.Delivery = control.DeliveryPartial
+		fromA.State = control.StateDown
+		fromA.Basis = control.BasisProbesLost
+		fromA.Detail = "the path probes reach no node"
+	case control.PathUnverified:
+		fromA.State = control.StateUnverified
+		fromA.Basis = control.BasisProbesUnanswered
+		fromA.Detail = "no probe confirms it"
+	default:
+	}
+	return s
 }
 
-func TestWaitResultWithAnOlderDaemon(t *testing.T) {
+func TestWaitResultFollowsHandoversAndPathProbes(t *testing.T) {
 	const probes = "atm: 10.255.0.10/32 from site a: "
 	const verified = "verified: path probes from every site reach 1 service"
 	done := activeOn("b1", control.PathReached, "b1")

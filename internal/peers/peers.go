@@ -10,7 +10,6 @@ import (
 	"sync/atomic"
 
 	"rhid/cluster"
-	"rhid/internal/api/control"
 	"rhid/internal/report"
 )
 
@@ -76,6 +75,5 @@ func (p Client) AskForLocal(ctx context.Context, node, subject string) (*report.
 	if err := json.Unmarshal(b, out); err != nil {
 		return nil, fmt.Errorf("reading the answer of %s: %w", node, err)
 	}
-	control.UpgradeAlarms(out.Alarms)
 	return out, nil
 }

@@ -11,7 +11,6 @@ import (
 	"os"
 	"path/filepath"
 	"runtime/debug"
-	"strings"
 	"syscall"
 	"time"
 
@@ -151,8 +150,6 @@ func (a *Agent) handle(ctx context.Context, r request) (answer reply, err error)
 		answer.Outages, err = a.client(ctx).RecentOutages(ctx, r.Last)
 	case r.Op == opPreview && r.Plan != nil:
 		return a.previewRollout(ctx, r.Text, r.Plan)
-	case r.Op == opPreview:
-		return a.preview(ctx, r.Text)
 	case r.Op == opUndrain:
 		err = a.undrain(ctx, r.Text)
 	case r.Op == opSecret:
@@ -250,10 +247,10 @@ func (a *Agent) undrain(ctx context.Context, node string) error {
 	return a.client(ctx).Intend(ctx, control.Intent{Kind: "drain", Subject: "node:" + node, Clear: true})
 }
 
-// preview asks the daemon about a configuration, or about its file if that is empty.
-func (a *Agent) preview(ctx context.Context, text string) (reply, error) {
-	outlook, err := a.client(ctx).Preview(ctx, text)
-	if needsRestart(err) {
+// preview asks the daemon about its file.
+func (a *Agent) preview(ctx context.Context) (reply, error) {
+	outlook, err := a.client(ctx).Preview(ctx, "")
+	if control.CodeOf(err) == control.CodeNeedsRestart {
 		return reply{Restart: true}, nil
 	}
 	return reply{Outlook: &outlook}, err
@@ -263,22 +260,10 @@ func (a *Agent) preview(ctx context.Context, text string) (reply, error) {
 func (a *Agent) previewRollout(ctx context.Context, text string, plan *planRequest) (reply, error) {
 	answer := reply{Resembles: a.findCloserRevision(plan.Compare)}
 	preview, err := a.client(ctx).PreviewRollout(ctx, control.RolloutPreviewRequest{Configuration: text, AwaitsFiles: plan.AwaitsFiles})
-	switch {
-	case needsRestart(err): // a daemon before 0.7.0
-		answer.Restart = true
-	case err != nil:
+	if err != nil {
 		return answer, err
-	default:
-		answer.Restart = preview.Restart
-		answer.Outlook = &preview.Outlook
 	}
+	answer.Restart = preview.Restart
+	answer.Outlook = &preview.Outlook
 	return answer, nil
-}
-
-// needsRestart reports whether a daemon has refused a configuration because only a restart can apply it.
-func needsRestart(err error) bool {
-	if code := control.CodeOf(err); code != "" || err == nil {
-		return code == control.CodeNeedsRestart
-	}
-	return strings.HasSuffix(err.Error(), "restart the daemon") // a daemon before 0.6.0
 }

@@ -3,7 +3,6 @@ package rollout
 import (
 	"bufio"
 	"encoding/json"
-	"errors"
 	"io"
 	"os"
 	"path/filepath"
@@ -12,9 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"rhid/internal/api/control"
 	"rhid/internal/config"
-	"rhid/services"
 )
 
 const single = "nodes: [{name: a, address: 192.0.2.1}]\n" +
@@ -133,29 +130,6 @@ func TestPathOfTheDaemonIsVerified(t *testing.T) {
 	} {
 		if err := agent.verifyPath(t.Context(), claimed); (err == nil) != want {
 			t.Errorf("%q: %v", claimed, err)
-		}
-	}
-}
-
-func TestDecisionsUseCodes(t *testing.T) {
-	oldRefusal := errors.New("vrf cannot change at run time: restart the daemon")
-	lacks := []string{"/etc/rhid/token"}
-	namesFile := errors.New("open /etc/rhid/token: no such file")
-	oldFailure := []string{"service atm fails on this node with the new configuration: refused"}
-	for name, c := range map[string]struct{ got, want bool }{
-		"a reworded refusal":        {needsRestart(control.WithCode(errors.New("other words"), control.CodeNeedsRestart)), true},
-		"the words, another code":   {needsRestart(control.WithCode(oldRefusal, control.CodeFailed)), false},
-		"an older daemon's refusal": {needsRestart(oldRefusal), true},
-		"no refusal":                {needsRestart(nil), false},
-		"a reworded failure":        {len(failingServices(&services.Outlook{Failing: []string{"other words"}})) == 1, true},
-		"the words in a change":     {len(failingServices(&services.Outlook{Failing: []string{}, Changes: oldFailure})) == 1, false},
-		"an older daemon's failure": {len(failingServices(&services.Outlook{Changes: oldFailure})) == 1, true},
-		"a missing file":            {mayLackFiles(control.WithCode(errors.New("other words"), control.CodeInvalidConfiguration), lacks), true},
-		"the path, another code":    {mayLackFiles(control.WithCode(namesFile, control.CodeFailed), lacks), false},
-		"an older daemon lacks it":  {mayLackFiles(namesFile, lacks), true},
-	} {
-		if c.got != c.want {
-			t.Errorf("%s: got %t", name, c.got)
 		}
 	}
 }

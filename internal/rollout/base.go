@@ -23,7 +23,7 @@ const baseSuffix = ".base"
 // state, rolling out those files would undo somebody's change.
 type base struct {
 	Running version  `json:"running"`
-	Latest  Revision `json:"latest,omitzero"` // the last entry of the history; an agent of 0.5.0 does not send it
+	Latest  Revision `json:"latest,omitzero"` // the last entry of the history
 
 	digest string // for a file that was edited on a node: the digest that the node runs, whose files the edit has replaced
 }

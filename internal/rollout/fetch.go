@@ -35,9 +35,6 @@ func (s SSH) Fetch(host string, revision int) (*Fetched, error) {
 	}
 	main := answer.Files[0]
 	fetched := &Fetched{Sources: []config.Source{{Path: "rhid.yaml", Content: withoutMark(main.Content)}}, base: answer.Base}
-	if answer.Base == nil && answer.Note != "" { // an agent of 0.5.0 sends only the hash of the running files
-		fetched.base = &base{Running: version{Hash: answer.Note}}
-	}
 	for _, f := range answer.Files[1:] {
 		path, err := filepath.Rel(filepath.Dir(main.Path), f.Path)
 		if err != nil || !filepath.IsLocal(path) {
@@ -67,7 +64,7 @@ func (f *Fetched) RecordBase(main string) error {
 	return f.base.save(main)
 }
 
-// Lacks returns the data files that the fetched configuration names, and that did not come with it. 0.5.0 stored and sent none.
+// Lacks returns the data files that the fetched configuration names, and that did not come with it. A revision of 0.5.0 has none.
 func (f *Fetched) Lacks(cfg *config.Config) []string {
 	if cfg.Written.Varies && f.Data != nil { // the paths may depend on the node
 		return nil

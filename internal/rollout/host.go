@@ -9,7 +9,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -25,7 +24,6 @@ func (a *Agent) readHost(ctx context.Context) error {
 	h.Name, _ = os.Hostname() //nolint:errcheck // it then matches no node
 	h.Name = cmp.Or(a.hostName, h.Name)
 	h.Path = a.Path
-	h.Secrets = map[string][]byte{}
 	a.sockets = []string{a.Socket}
 	if err := a.readHistory(); err != nil {
 		return err
@@ -127,18 +125,10 @@ func (a *Agent) inspect(ctx context.Context, r *request) error {
 	if err := a.readHost(ctx); err != nil {
 		return err
 	}
-	if err := a.disk.refuseLinks(slices.Concat(r.Secrets, r.Compare)...); err != nil {
+	if err := a.disk.refuseLinks(r.Compare...); err != nil {
 		return err
 	}
 	h := &a.host
-	if r.Salt == nil { // a command of 0.4.0
-		for _, path := range r.Secrets {
-			if content, _, err := a.disk.read(path); err == nil {
-				h.Secrets[path] = content
-			}
-		}
-		return nil
-	}
 	h.Fingerprints = map[string]fingerprint{}
 	for _, path := range r.Compare {
 		if content, info, err := a.disk.read(path); err == nil {
@@ -159,7 +149,6 @@ func (a *Agent) readRevisions(ctx context.Context, r *request) (answer reply, er
 	h := &a.host
 	if h.inForce() || (h.Status == nil && h.Files != nil) {
 		answer.Base = &base{Running: h.version(), Latest: h.lastRevision()}
-		answer.Note = answer.Base.Running.Hash // for a command of 0.5.0
 	}
 	switch {
 	case r.Op == opHistory:

@@ -50,14 +50,13 @@ func (r *Rollout) secondView(n *node) string {
 	return ""
 }
 
-// Outages returns what the clients have suffered since a time. It returns nil for a new cluster, and if no node can say,
-// as when all run 0.7.0.
+// Outages returns what the clients have suffered since a time. It returns nil for a new cluster, and if no node can say.
 func (r *Rollout) Outages(since time.Time) []control.ServiceOutage {
 	if r.before == nil {
 		return nil
 	}
 	for _, n := range r.nodes {
-		if n.host == nil || !n.host.TellsOutages {
+		if n.host == nil {
 			continue
 		}
 		if answer, err := n.agent.call(request{Op: opOutages, Last: time.Since(since)}); err == nil {

@@ -30,11 +30,10 @@ type node struct {
 	host    *hostState
 	touched bool // its step has begun, so a rollback includes it
 
-	isLegacyAgent bool // its agent is version 0.4.0, which compares only the shared secrets
-	named         namedFiles
-	data          map[string]string // the checksums of its data files after the rollout, as far as they are known
-	transfers     []transfer
-	newFiles      []string // the certificates and data files that it lacks, and the certificates that are replaced
+	named     namedFiles
+	data      map[string]string // the checksums of its data files after the rollout, as far as they are known
+	transfers []transfer
+	newFiles  []string // the certificates and data files that it lacks, and the certificates that are replaced
 
 	replacesCredentials bool
 	keepsTunnel         bool // The tunnel of keep_connections stays as it is.
@@ -200,12 +199,8 @@ func (r *Rollout) inspection() request {
 		if n.cfg != nil {
 			q.Compare = slices.Concat(q.Compare, n.credentials(), n.named.data)
 		}
-		if !r.DryRun {
-			q.Secrets = append(q.Secrets, n.sharedSecrets()...)
-		}
 	}
 	q.Compare = sortedSet(q.Compare)
-	q.Secrets = sortedSet(q.Secrets)
 	return q
 }
 
@@ -219,13 +214,6 @@ func (r *Rollout) inspect(nodes []*node) (err error) {
 		n.host = answer.Host
 		if err != nil {
 			return fmt.Errorf("node %s (%s): %w", n.Node, n.address, err)
-		}
-		if n.host.Fingerprints == nil && !r.DryRun { // an agent of 0.4.0 has sent the secrets
-			n.host.Fingerprints = map[string]fingerprint{}
-			for path, content := range n.host.Secrets {
-				n.host.Fingerprints[path] = fingerprint{Sum: r.sum(content)}
-			}
-			n.isLegacyAgent = true
 		}
 		if status := n.host.Status; status != nil && status.Node != n.Node {
 			return fmt.Errorf("node %s: %s runs as node %s; correct the address, or remove the old node first", n.Node, n.address, status.Node)
@@ -376,7 +364,7 @@ func (r *Rollout) dataFor(n *node) (files []file, _ error) {
 		case err == nil:
 			files = append(files, file{Path: path, Content: content})
 			n.data[path] = checksum(content)
-			if !has && !n.isLegacyAgent {
+			if !has {
 				n.newFiles = append(n.newFiles, path)
 			}
 		case !errors.Is(err, fs.ErrNotExist):
@@ -385,8 +373,6 @@ func (r *Rollout) dataFor(n *node) (files []file, _ error) {
 			if sum, known := n.host.Data[path]; known {
 				n.data[path] = sum
 			}
-		case n.isLegacyAgent || (r.DryRun && n.host.Fingerprints == nil):
-			// An agent of 0.4.0 does not say whether it has the file. It checks that before it reloads.
 		case source != nil:
 			n.transfers = append(n.transfers, transfer{path: path, from: source})
 		default:

@@ -1,7 +1,9 @@
 package rollout
 
 import (
+	"encoding/json"
 	"errors"
+	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -27,12 +29,28 @@ dns:
 `
 
 func (r *Rollout) hostWith(secrets map[string]string) *hostState {
-	h := &hostState{Path: "/etc/rhid/rhid.yaml", Secrets: map[string][]byte{}, Fingerprints: map[string]fingerprint{}}
+	h := &hostState{Path: "/etc/rhid/rhid.yaml", Fingerprints: map[string]fingerprint{}}
 	for path, content := range secrets {
-		h.Secrets[path] = []byte(content)
 		h.Fingerprints[path] = fingerprint{Sum: r.sum([]byte(content))}
 	}
 	return h
+}
+
+// agentWith returns a connection to a stand-in for an agent, which sends each of these secrets on request.
+func agentWith(t *testing.T, secrets map[string]string) *connection {
+	t.Helper()
+	near, far := net.Pipe()
+	t.Cleanup(func() { must(t, near.Close()) })
+	go func() {
+		requests := json.NewDecoder(far)
+		for r := new(request); requests.Decode(r) == nil; {
+			answer := reply{Files: []file{{Path: r.Text, Content: []byte(secrets[r.Text])}}}
+			if json.NewEncoder(far).Encode(answer) != nil {
+				return
+			}
+		}
+	}()
+	return &connection{requests: near, replies: json.NewDecoder(near)}
 }
 
 // Node a runs, with a rotated key. Node b is new, and has a key of an earlier life.
@@ -55,6 +73,7 @@ func TestFilesOfARunningAndANewNode(t *testing.T) {
 	a, b := r.nodes[0], r.nodes[1]
 	a.Role = roleUpdate
 	a.host = r.hostWith(map[string]string{key: "rotated key"})
+	a.agent = agentWith(t, map[string]string{key: "rotated key"})
 	b.Role = roleStart
 	b.host = r.hostWith(map[string]string{key: "stale key"})
 	a.host.Status = new(control.Status)
@@ -213,6 +232,7 @@ func TestCredentialsOfANode(t *testing.T) {
 			for _, n := range r.nodes {
 				n.Role = roleUpdate
 				n.host = r.hostWith(files)
+				n.agent = agentWith(t, files)
 				n.host.Status = new(control.Status)
 			}
 			b := r.nodes[1]

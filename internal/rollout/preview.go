@@ -77,9 +77,6 @@ func (r *Rollout) hasFiles(n *node) bool {
 
 // planUpdate decides whether a running node is restarted, reloaded or left alone. The agent carries out that decision.
 func (r *Rollout) planUpdate(n *node, plan *Plan) error {
-	if n.Drain && n.isLegacyAgent {
-		return errors.New("--replace-secrets needs this version's package there")
-	}
 	answer, err := r.askForPreview(n, plan)
 	if err != nil {
 		return err
@@ -105,7 +102,7 @@ func (r *Rollout) planUpdate(n *node, plan *Plan) error {
 	n.Planned = n.Restart || answer.Outlook != nil
 	n.keepsTunnel = running == nil || running.Tunnel() == n.cfg.Tunnel()
 	if answer.Outlook == nil && changes {
-		plan.warn("the version that " + n.Node + " runs cannot preview this change, so other services may move than the plan says")
+		plan.warn(n.Node + " cannot preview this change before it has the new files, so other services may move than the plan says")
 	}
 	if n.Restart && changes && (previous == nil || r.NoCopy) {
 		plan.warn("the previous file of " + n.Node + " is gone, so its restart cannot be rolled back")
@@ -113,13 +110,10 @@ func (r *Rollout) planUpdate(n *node, plan *Plan) error {
 	return nil
 }
 
-// askForPreview asks a node's daemon about the new configuration. The reply has no outlook if the daemon is older than
-// 0.7.0, and the change needs a restart or new files.
+// askForPreview asks a node's daemon about the new configuration. The reply has no outlook if the daemon finds it
+// invalid while some of the node's files are still to come.
 func (r *Rollout) askForPreview(n *node, plan *Plan) (reply, error) {
 	pending := n.newSecrets()
-	if n.host.Fingerprints == nil {
-		pending = n.sharedSecrets()
-	}
 	q := &planRequest{AwaitsFiles: len(pending) > 0}
 	if r.lacksOwnBase && n == r.inForce() {
 		q.Compare = r.files

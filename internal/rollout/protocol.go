@@ -44,15 +44,14 @@ const (
 type request struct {
 	Op       operation `json:"op"`
 	Text     string    `json:"text,omitempty"`      // the configuration to preview, a node's name, or a secret's path
-	Secrets  []string  `json:"secrets,omitempty"`   // the files that an agent of 0.4.0 sends whole
-	Compare  []string  `json:"compare,omitempty"`   // the files that a later agent sends as fingerprints
+	Compare  []string  `json:"compare,omitempty"`   // the files that the agent sends as fingerprints
 	Salt     []byte    `json:"salt,omitempty"`      // for those fingerprints
 	Key      string    `json:"key,omitempty"`       // the public key to trust
 	Revision int       `json:"revision,omitempty"`  // to fetch; 0 is the running one
 	WithData bool      `json:"with_data,omitempty"` // fetch the data files too
 	Change   *change   `json:"change,omitempty"`
 
-	Plan *planRequest `json:"plan,omitempty"` // with a preview; an agent before 0.7.0 ignores it
+	Plan *planRequest `json:"plan,omitempty"` // with a preview
 
 	Push  *pushChange `json:"push,omitempty"`
 	Knock *knock      `json:"knock,omitempty"`
@@ -68,7 +67,7 @@ type planRequest struct {
 
 type reply struct {
 	Error     string            `json:"error,omitempty"`
-	Code      control.ErrorCode `json:"code,omitempty"` // of the error; none if an agent or daemon before 0.6.0 is its source
+	Code      control.ErrorCode `json:"code,omitempty"` // of the error
 	Note      string            `json:"note,omitempty"` // what was done
 	Host      *hostState        `json:"host,omitempty"`
 	Status    *control.Status   `json:"status,omitempty"`
@@ -90,21 +89,22 @@ type reply struct {
 
 // hostState is a node before the rollout.
 type hostState struct {
-	Name    string            `json:"name"`
-	Path    string            `json:"path"`              // of its configuration
-	Digest  string            `json:"digest,omitempty"`  // of the files there, if they are valid
-	Files   []file            `json:"files,omitempty"`   // that configuration and its includes
-	Text    string            `json:"text,omitempty"`    // the same configuration, resolved into one text
-	Secrets map[string][]byte `json:"secrets,omitempty"` // those of the requested files that exist
-	Status  *control.Status   `json:"status,omitempty"`  // nil if no daemon runs
+	Name   string          `json:"name"`
+	Path   string          `json:"path"`             // of its configuration
+	Digest string          `json:"digest,omitempty"` // of the files there, if they are valid
+	Files  []file          `json:"files,omitempty"`  // that configuration and its includes
+	Text   string          `json:"text,omitempty"`   // the same configuration, resolved into one text
+	Status *control.Status `json:"status,omitempty"` // nil if no daemon runs
 
-	Fingerprints map[string]fingerprint `json:"fingerprints,omitzero"` // of the compared files that exist; nil if they are unknown
+	Fingerprints map[string]fingerprint `json:"fingerprints,omitzero"` // of the compared files that exist
 	Revisions    []Revision             `json:"revisions,omitempty"`   // oldest first
 	Data         map[string]string      `json:"data,omitempty"`        // the checksum of each data file, by its path
 
-	TellsOutages bool `json:"tells_outages,omitempty"` // The agent knows opOutages, which those of 0.7.0 do not.
-	TakesPushes  bool `json:"takes_pushes,omitempty"`  // The agent knows the operations of a push, which those of 0.9.0 do not.
-	IsBusy       bool `json:"is_busy,omitempty"`       // Another agent has locked the node.
+	IsBusy bool `json:"is_busy,omitempty"` // Another agent has locked the node.
+
+	// These are always true. A command of 0.10.0 asks for outages and sends a push only if they are.
+	TellsOutages bool `json:"tells_outages,omitempty"`
+	TakesPushes  bool `json:"takes_pushes,omitempty"`
 }
 
 // inForce reports whether the node runs the configuration that is in its files.
@@ -144,7 +144,7 @@ type change struct {
 	Drain  bool             `json:"drain,omitempty"`  // drain the node until the commit, because its sessions will end
 	Record []storedRevision `json:"record,omitempty"` // stored at the commit; an entry without files gets the node's new files
 
-	// Planned says that Restart and Reload are the whole plan. Without it, the agent has to find out what the node needs.
+	// Planned says that Restart and Reload are the whole plan. Without it, the daemon may still demand a restart.
 	Planned bool `json:"planned,omitempty"`
 
 	Confirmed bool `json:"confirmed,omitempty"` // the operator has confirmed the removals, as confirm_removals demands

@@ -90,7 +90,7 @@ func (p *Push) connect() error {
 	return nil
 }
 
-// inspect starts a node's agent. It lends this program to a node whose own rhid is older, or missing.
+// inspect starts a node's agent. It lends this program to a node that has no rhid.
 func (p *Push) inspect(n *pushNode) error {
 	start := func(ssh SSH) (err error) {
 		n.agent, err = ssh.connect(n.Node)
@@ -103,7 +103,7 @@ func (p *Push) inspect(n *pushNode) error {
 	}
 	err := start(p.SSH)
 	ended, _ := errors.AsType[endedError](err)
-	if ended.lacksAgent || (n.host != nil && !n.host.TakesPushes) {
+	if ended.lacksAgent {
 		if n.agent != nil {
 			_ = n.agent.ended() // it says only that the connection has ended
 		}

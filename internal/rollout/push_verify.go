@@ -19,7 +19,7 @@ import (
 const (
 	// promptRetestTime is how long a round of standby probes that begins at once takes to confirm a failure.
 	promptRetestTime = timing.StandbyRetest + 3500*time.Millisecond
-	// regularRetestTime applies to a daemon before 0.10.0, which cannot be asked for a round.
+	// regularRetestTime applies if the daemon has not begun such a round.
 	regularRetestTime = timing.StandbyInterval + promptRetestTime
 )
 
@@ -63,7 +63,7 @@ func (p *Push) verify(ctx context.Context, n *pushNode, before observation) erro
 		return nil
 	}
 	want := expectNoLoss(before.status)
-	if slices.ContainsFunc(before.status.Services, func(s control.Service) bool { return s.StandbysProbed || s.Readiness != nil }) {
+	if slices.ContainsFunc(before.status.Services, func(s control.Service) bool { return s.StandbysProbed }) {
 		want.watchUntil = began.Add(regularRetestTime)
 		if n.result.RetestsSoon {
 			want.watchUntil = began.Add(promptRetestTime)

@@ -8,7 +8,7 @@ import (
 )
 
 // addRemovals adds to the plan what a running node would lose. The daemon's preview is the best source. The running
-// configuration is compared too, because an older daemon reports no removals, and there is no preview before a restart.
+// configuration is compared too, because there may be no preview.
 func (p *Plan) addRemovals(n *node, previewed *services.Outlook, running *config.Config) {
 	var removals []string
 	if previewed != nil {

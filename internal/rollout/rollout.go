@@ -154,12 +154,11 @@ func (r *Rollout) takeSteps(ctx context.Context) error {
 	if r.last == nil {
 		return nil
 	}
-	want := r.expect(r.last)
-	before := serviceNames(want.unverified(r.last.status))
+	before := serviceNames(unverifiedServices(r.last.status))
 	if err := r.awaitAdditions(ctx); err != nil {
 		return err
 	}
-	after := serviceNames(want.unverified(r.last.status))
+	after := serviceNames(unverifiedServices(r.last.status))
 	if verified := slices.DeleteFunc(before, func(name string) bool { return slices.Contains(after, name) }); len(verified) > 0 {
 		r.Report(shortList(verified), "verified")
 	}

@@ -44,7 +44,7 @@ type transfer struct {
 	private bool
 }
 
-// sharedSecrets returns the files that a node cannot start without. An agent of 0.4.0 compares no others.
+// sharedSecrets returns the files that a node cannot start without.
 func (n *node) sharedSecrets() []string {
 	if n.cfg == nil {
 		return nil
@@ -64,7 +64,7 @@ func (n *node) routerSecrets() []string {
 // credentials returns a node's secrets and certificates. The passwords of other nodes' routers are not among them.
 func (n *node) credentials() []string {
 	paths := n.sharedSecrets()
-	if n.cfg == nil || n.isLegacyAgent {
+	if n.cfg == nil {
 		return paths
 	}
 	var ofRouters []string
@@ -113,9 +113,6 @@ func exists(path string) bool {
 // planSecrets plans to install the secrets and certificates that a node lacks. If the operator's copy of a file differs
 // from the node's, it plans a replacement, warns or refuses.
 func (r *Rollout) planSecrets(n *node, plan *Plan) error {
-	if n.host.Fingerprints == nil { // a dry run, and an agent of 0.4.0
-		return nil
-	}
 	var errs []error
 	for _, path := range n.credentials() {
 		own, has := n.host.Fingerprints[path]
@@ -319,17 +316,14 @@ func (r *Rollout) fetchSecrets() error {
 }
 
 func (t transfer) read() ([]byte, error) {
-	content, sent := t.from.host.Secrets[t.path]
-	if !sent {
-		answer, err := t.from.agent.call(request{Op: opSecret, Text: t.path})
-		if err != nil {
-			return nil, err
-		}
-		if len(answer.Files) != 1 {
-			return nil, fmt.Errorf("it has not sent %s", t.path)
-		}
-		content = answer.Files[0].Content
+	answer, err := t.from.agent.call(request{Op: opSecret, Text: t.path})
+	if err != nil {
+		return nil, err
 	}
+	if len(answer.Files) != 1 {
+		return nil, fmt.Errorf("it has not sent %s", t.path)
+	}
+	content := answer.Files[0].Content
 	if textfile.IsVault(content) {
 		return nil, fmt.Errorf("%s: %w", t.path, textfile.ErrVault)
 	}
@@ -368,8 +362,5 @@ func (n *node) newSecrets() (paths []string) {
 // mayLackFiles reports whether a daemon may have refused a preview only because it does not yet have some files.
 // The agent checks the configuration again when it has installed them.
 func mayLackFiles(refusal error, paths []string) bool {
-	if code := control.CodeOf(refusal); code != "" {
-		return code == control.CodeInvalidConfiguration && len(paths) > 0
-	}
-	return slices.ContainsFunc(paths, func(path string) bool { return strings.Contains(refusal.Error(), path) }) // before 0.6.0
+	return control.CodeOf(refusal) == control.CodeInvalidConfiguration && len(paths) > 0
 }

@@ -98,11 +98,7 @@ func (s SSH) callOnce(host string, r request) (reply, error) {
 		return reply{}, err
 	}
 	defer c.ended() //nolint:errcheck // it says only that the connection has ended
-	answer, err := c.call(r)
-	if answer.Code == "" && strings.Contains(answer.Error, "has not been inspected") { // an agent of 0.4.0
-		err = errors.New("its rhid keeps no history; install this version's package there")
-	}
-	return answer, err
+	return c.call(r)
 }
 
 // connection is the operator's end of the conversation with one agent.

@@ -14,7 +14,6 @@ import (
 	"rhid/internal/api/control"
 	"rhid/internal/config"
 	"rhid/internal/sys/async"
-	"rhid/services"
 )
 
 // drainReason marks the drains of a rollout.
@@ -96,13 +95,10 @@ func (s *step) replacesConfiguration() bool {
 
 // update carries out the plan for a running node. It never restarts a daemon that the plan would only reload.
 func (s *step) update(ctx context.Context) (string, error) {
-	if !s.Planned && s.findsChange() {
-		s.Reload = true
-	}
 	if !s.Restart && !s.Reload {
 		return noteUnchanged, nil
 	}
-	preview, err := s.agent.preview(ctx, "")
+	preview, err := s.agent.preview(ctx)
 	switch {
 	case err != nil:
 		return "", err
@@ -111,7 +107,7 @@ func (s *step) update(ctx context.Context) (string, error) {
 	case s.Restart, preview.Restart:
 		return "restarted", s.restart(ctx)
 	}
-	if failing := failingServices(preview.Outlook); len(failing) > 0 {
+	if failing := preview.Outlook.Failing; len(failing) > 0 {
 		return "", errors.New(strings.Join(failing, "; "))
 	}
 	// The daemon rolls back by itself if this process is killed.
@@ -121,22 +117,6 @@ func (s *step) update(ctx context.Context) (string, error) {
 		err = errors.New(strings.Join(result.Failing, "; "))
 	}
 	return "reloaded", err
-}
-
-// findsChange reports whether the daemon has anything new to read. It is for a step without a plan, as commands before
-// 0.7.0 send it.
-func (s *step) findsChange() bool {
-	return len(s.files.replaced) > 0 || s.Files == nil || s.agent.host.Status.Config.Digest != s.Digest
-}
-
-// failingServices describes the services whose health checks would fail on this node.
-func failingServices(outlook *services.Outlook) []string {
-	if outlook.Failing != nil {
-		return outlook.Failing
-	}
-	return slices.DeleteFunc(slices.Clone(outlook.Changes), func(line string) bool { // a daemon before 0.6.0
-		return !strings.Contains(line, "fails on this node with the new configuration")
-	})
 }
 
 func (s *step) restart(ctx context.Context) error {
@@ -229,14 +209,10 @@ func (s *step) newRevision() Revision {
 	return s.Record[len(s.Record)-1].Revision
 }
 
-// journal asks the daemon to record the end of the step. It is no error if the daemon is stopped, or older than 0.6.0.
+// journal asks the daemon to record the end of the step. It is no error if the daemon is stopped.
 func (s *step) journal(ctx context.Context, record control.RolloutRecord) error {
 	record.Operator = s.Who
 	record.Why = s.Why
-	if s.Who == "" { // a command of 0.5.0 sends them only for the history
-		record.Operator = s.newRevision().Who
-		record.Why = s.newRevision().Why
-	}
 	if err := s.agent.client(ctx).RecordRollout(ctx, record); control.CodeOf(err) != "" {
 		return err
 	}

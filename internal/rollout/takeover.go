@@ -28,7 +28,7 @@ func (e *expectation) hasStarted(now *control.Status) bool {
 	return e.before == nil || !e.before.Started.Equal(now.Started)
 }
 
-// shortfall reads the node's own status. A daemon of 0.7.0 lists no obstacles.
+// shortfall reads the node's own status.
 func (e *expectation) shortfall(now *control.Status) (s shortfall) {
 	old := e.indexBefore()
 	for _, o := range now.Obstacles {
@@ -69,7 +69,7 @@ func (r *Rollout) verdict(n *node) string {
 	if !n.shortfall.isEmpty() {
 		return ", but not verified: " + n.shortfall.sentences()[0]
 	}
-	return describeUnverified(r.expect(r.last).unverified(r.last.status))
+	return describeUnverified(unverifiedServices(r.last.status))
 }
 
 // unverifiedStarts says why the nodes that the rollout has started or restarted are not verified.

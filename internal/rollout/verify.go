@@ -144,7 +144,7 @@ func lacksRoute(s *control.Service) bool {
 // isShownByClients reports that every port of a path's VIP works, and that clients have shown this where probes cannot.
 // One site's clients are enough, as they are for the state.
 func isShownByClients(s *control.Service, path *control.Path) bool {
-	return s.Delivered() == control.DeliveryServed && slices.ContainsFunc(s.AllEvidence(), func(e control.Evidence) bool {
+	return s.Delivered() == control.DeliveryServed && slices.ContainsFunc(s.Evidence, func(e control.Evidence) bool {
 		return e.VIP == path.VIP && (e.Basis == control.BasisClients || e.Basis == control.BasisDatagrams)
 	})
 }
@@ -188,12 +188,10 @@ func wasServiceVerified(before *control.Service, path *control.Path) bool {
 	})
 }
 
-// unverified returns the services whose clients are not shown to be served.
-func (e *expectation) unverified(now *control.Status) (unverified []*control.Service) {
-	// A daemon of 0.5.0 calls a service up even if only its route is shown to work.
-	routeOnly := func(entry control.Evidence) bool { return entry.Basis == control.BasisRoute && e.hasPorts[entry.VIP] }
+// unverifiedServices returns the services whose clients are not shown to be served.
+func unverifiedServices(now *control.Status) (unverified []*control.Service) {
 	for i := range now.Services {
-		if s := &now.Services[i]; s.Delivered() != control.DeliveryServed || slices.ContainsFunc(s.AllEvidence(), routeOnly) {
+		if s := &now.Services[i]; s.Delivered() != control.DeliveryServed {
 			unverified = append(unverified, s)
 		}
 	}

@@ -24,6 +24,18 @@ func healthy() *control.Status {
 	}
 }
 
+// failuresOf returns the evidence that a daemon sends for the paths whose probes are lost or refused.
+func failuresOf(paths control.Paths) (all []control.Evidence) {
+	for _, p := range paths {
+		if p.Port != 0 {
+			all = append(all, control.Evidence{VIP: p.VIP, Port: p.Port, State: control.StateDown, Basis: control.BasisPortRefused})
+		} else if p.State == control.PathUnreachable {
+			all = append(all, control.Evidence{VIP: p.VIP, State: control.StateDown, Basis: control.BasisProbesLost})
+		}
+	}
+	return all
+}
+
 // Each fault stops a rollout, unless the node had it before.
 func TestHarmIsWhatTheChangeHasBroken(t *testing.T) {
 	for name, c := range map[string]struct {
@@ -35,13 +47,16 @@ func TestHarmIsWhatTheChangeHasBroken(t *testing.T) {
 		"new site": {func(s *control.Status) {
 			s.Services[0].Paths[0] = control.Path{Site: "b", State: control.PathUnverified}
 		}, 0, 0},
-		"rejected":    {func(s *control.Status) { s.Cluster.Nodes[0].Sees = nil }, 0, 1},
-		"check":       {func(s *control.Status) { s.Services[0].Fitness = services.Out }, 0, 1},
-		"session":     {func(s *control.Status) { s.Neighbours[0].Established = false }, 0, 1},
-		"unverified":  {func(s *control.Status) { s.Services[0].Paths[0].State = control.PathUnverified }, 0, 1},
-		"handover":    {func(s *control.Status) { s.Services[0].Handovers = []control.Handover{{Node: "a"}} }, 0, 1},
-		"no route":    {func(s *control.Status) { s.Services[0].Holders = nil }, 1, 0},
-		"unreachable": {func(s *control.Status) { s.Services[0].Paths[0].State = control.PathUnreachable }, 1, 0},
+		"rejected":   {func(s *control.Status) { s.Cluster.Nodes[0].Sees = nil }, 0, 1},
+		"check":      {func(s *control.Status) { s.Services[0].Fitness = services.Out }, 0, 1},
+		"session":    {func(s *control.Status) { s.Neighbours[0].Established = false }, 0, 1},
+		"unverified": {func(s *control.Status) { s.Services[0].Paths[0].State = control.PathUnverified }, 0, 1},
+		"handover":   {func(s *control.Status) { s.Services[0].Handovers = []control.Handover{{Node: "a"}} }, 0, 1},
+		"no route":   {func(s *control.Status) { s.Services[0].Holders = nil }, 1, 0},
+		"unreachable": {func(s *control.Status) {
+			s.Services[0].Paths[0].State = control.PathUnreachable
+			s.Services[0].Evidence = failuresOf(s.Services[0].Paths)
+		}, 1, 0},
 	} {
 		now := healthy()
 		c.fault(now)
@@ -89,6 +104,7 @@ func TestNewVIPs(t *testing.T) {
 		before, now := healthy(), healthy()
 		before.Services[0].Paths = control.Paths{works}
 		now.Services[0].Paths = c.paths
+		now.Services[0].Evidence = failuresOf(c.paths)
 		now.Cluster.Nodes[0].Digest = c.holderDigest
 		now.Cluster.Nodes = append(now.Cluster.Nodes, control.Node{Name: "a"})
 		want := expectation{digest: "new", before: before, cluster: before, hasProbes: true, hasPorts: map[netip.Prefix]bool{}}
@@ -132,7 +148,7 @@ func TestEvidenceDecides(t *testing.T) {
 		before := with(probed, control.DeliveryServed, control.StateUp, control.BasisServiceProbe)
 		want := expectation{digest: "new", before: before, cluster: before, hasProbes: true, hasPorts: map[netip.Prefix]bool{vip: true}}
 		outages, pending := want.unmet(c.now)
-		if verdict := describeUnverified(want.unverified(c.now)); len(outages) != c.outages || pending != nil || verdict != c.verdict {
+		if verdict := describeUnverified(unverifiedServices(c.now)); len(outages) != c.outages || pending != nil || verdict != c.verdict {
 			t.Errorf("%s: %q, %q, %q", name, outages, pending, verdict)
 		}
 		empty := healthy()

@@ -60,7 +60,7 @@ func TestOnlyTheNodeWhoseClientsFailIsMarked(t *testing.T) {
 			t.Errorf("%s (-want +got):\n%s", name, diff)
 		}
 	}
-	v := viewOf(control.Service{State: down})
+	v := viewOf(control.Service{State: down, Delivery: control.DeliveryFailed})
 	wantOnPage(t, "en", v, `active<small class="verdict">× clients fail here`)
 	wantOnPage(t, "zh", v, `主节点<small class="verdict">× 客户端在此失败`)
 }
@@ -68,7 +68,8 @@ func TestOnlyTheNodeWhoseClientsFailIsMarked(t *testing.T) {
 // Gossip has only this node's count and the retained connections, which must not hide the active node's.
 func TestMapCountsTheConnectionsOfEveryNode(t *testing.T) {
 	v := viewOf(control.Service{
-		State: control.StateUp, Connections: []control.Connections{{Node: "lb-1", Count: 3}, {Node: "lb-3", Count: 7, Retained: true}},
+		State: control.StateUp, Delivery: control.DeliveryServed,
+		Connections: []control.Connections{{Node: "lb-1", Count: 3}, {Node: "lb-3", Count: 7, Retained: true}},
 	})
 	counting := func(node string, count int) host {
 		return host{Node: node, Local: &report.Local{Connections: map[string]int{"atm": count}}}

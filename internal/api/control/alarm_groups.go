@@ -208,7 +208,7 @@ func (g *AlarmGroup) FailedNodes() []string {
 
 // FullAdvice returns the group's advice in English. It begins by naming FailedNodes, if there are any.
 func (g *AlarmGroup) FullAdvice() string {
-	advice := cmp.Or(g.Advice, alarm.Plain(g.Row().English.Advice)) // a daemon of 0.5.0 sends none
+	advice := cmp.Or(g.Advice, alarm.Plain(g.Row().English.Advice)) // A peer's alarm comes without advice.
 	nodes := g.FailedNodes()
 	if nodes == nil {
 		return advice

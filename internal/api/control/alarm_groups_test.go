@@ -65,7 +65,9 @@ func TestGroupAlarms(t *testing.T) {
 			}
 			alarms = append(alarms, a)
 		}
-		UpgradeAlarms(alarms)
+		for i := range alarms {
+			alarms[i].Upgrade()
+		}
 		LinkAlarms(alarms, "b")
 		var got []string
 		for _, g := range GroupAlarms(alarms, "b") {

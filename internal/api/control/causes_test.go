@@ -50,7 +50,9 @@ func TestLeadingAlarms(t *testing.T) {
 				alarms[len(alarms)-1].Service = "web"
 			}
 		}
-		UpgradeAlarms(alarms)
+		for i := range alarms {
+			alarms[i].Upgrade()
+		}
 		LinkAlarms(alarms, "b")
 		var leading []string
 		for _, a := range alarms {

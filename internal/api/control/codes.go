@@ -14,7 +14,7 @@ var ErrAway = errors.New("out of reach")
 // ErrorCode tells a program why a request has failed. Unlike the message, a code is never reworded.
 type ErrorCode string
 
-// The codes of a Problem. Daemons before 0.6.0 send none.
+// The codes of a Problem.
 const (
 	CodeFailed               ErrorCode = "failed"                // no other code applies
 	CodeInvalidConfiguration ErrorCode = "invalid-configuration" // it is invalid, or a file that it names cannot be used
@@ -36,7 +36,7 @@ func WithCode(err error, code ErrorCode) error {
 	return codedError{err, code}
 }
 
-// CodeOf returns the code of an error. It is empty if the error comes from an older daemon, or not from a daemon.
+// CodeOf returns the code of an error. It is empty if the error does not come from a daemon.
 func CodeOf(err error) ErrorCode {
 	coded, _ := errors.AsType[codedError](err)
 	return coded.code

@@ -1,6 +1,7 @@
 package control
 
 import (
+	"cmp"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -57,6 +58,18 @@ func (e *Evidence) PortName() string {
 	}
 }
 
+// Sentence returns Detail with the VIP and the site, as in "10.0.0.1/32 from site a: nothing listens on port 80".
+func (e *Evidence) Sentence() string {
+	switch {
+	case !e.VIP.IsValid():
+		return e.Detail
+	case e.Site == "":
+		return e.VIP.String() + ": " + e.Detail
+	default:
+		return e.VIP.String() + " from site " + e.Site + ": " + e.Detail
+	}
+}
+
 // Basis is the evidence for a state, or says which evidence is missing.
 type Basis string
 
@@ -98,20 +111,17 @@ const (
 // fail there, and otherwise unverified.
 const BasisStranger Basis = "stranger"
 
-// Delivered returns the service's Delivery. Release 0.5.0 sends none, so its State stands in for it.
-func (s *Service) Delivered() Delivery {
-	switch {
-	case s.Delivery != "":
-		return s.Delivery
-	case s.State == StateDown:
-		return DeliveryFailed
-	case s.State == StateDegraded && (s.Paths.Has(PathUnreachable) || slices.ContainsFunc(s.Clients, Clients.IsOutage)):
-		return DeliveryPartial
-	case s.State == StateUp, s.State == StateDegraded:
-		return DeliveryServed
-	default:
-		return DeliveryUnverified
+// Delivered returns the service's Delivery. A service that a reload has removed has none, and counts as unverified.
+func (s *Service) Delivered() Delivery { return cmp.Or(s.Delivery, DeliveryUnverified) }
+
+// Failures returns the evidence that clients fail. A service that an operator has drained has none.
+func (s *Service) Failures() (failures []Evidence) {
+	for _, e := range s.Evidence {
+		if e.Fails() && e.Basis != BasisDrained {
+			failures = append(failures, e)
+		}
 	}
+	return failures
 }
 
 // ServedAt returns the sorted nodes at which some port is shown to work.

@@ -82,7 +82,7 @@ type DNSSite struct {
 
 	OutOfContact bool `json:"out_of_contact,omitempty"` // down only because its nodes are silent, so it may still serve
 
-	// DrainedServices lists the name's required services that are drained in the site. Only 0.5.0 and earlier leave it nil.
+	// DrainedServices lists the name's required services that are drained in the site.
 	DrainedServices []string `json:"drained_services,omitzero"`
 }
 

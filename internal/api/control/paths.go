@@ -15,7 +15,7 @@ type PathState string
 const (
 	PathReached     PathState = "reached"
 	PathUnreachable PathState = "unreachable" // from at least one node of the site
-	PathUnverified  PathState = "unverified"  // no evidence: a firewall, an older or single node, or probes turned off
+	PathUnverified  PathState = "unverified"  // no evidence: a firewall, a single node, or probes turned off
 )
 
 // Path is where the network delivers one site's traffic for a VIP.

@@ -10,7 +10,7 @@ type ReloadRequest struct {
 	Who           string        // set by the server
 }
 
-// ReloadResult describes a reload that was applied. Older daemons leave it empty.
+// ReloadResult describes a reload that was applied.
 type ReloadResult struct {
 	Failing    []string  `json:"failing,omitempty"`    // services that this node can no longer serve, each with the cause
 	Warnings   []string  `json:"warnings,omitempty"`   // what the operator must change elsewhere

@@ -9,7 +9,7 @@ type RolloutPreviewRequest struct {
 	AwaitsFiles bool
 }
 
-// RolloutPreview is the answer to a RolloutPreviewRequest. A daemon before 0.7.0 answers with only the Outlook, or refuses.
+// RolloutPreview is the answer to a RolloutPreviewRequest.
 type RolloutPreview struct {
 	services.Outlook
 

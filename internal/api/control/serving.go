@@ -40,7 +40,7 @@ func (s *Service) isMoving() bool {
 // describeServing names the nodes at which the service is shown to work. Without such evidence it names the announcers.
 func (s *Service) describeServing() string {
 	var nodes []string
-	for _, e := range s.AllEvidence() {
+	for _, e := range s.Evidence {
 		if e.State == StateUp {
 			nodes = append(nodes, e.Nodes...)
 		}

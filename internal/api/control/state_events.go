@@ -1,8 +1,7 @@
 package control
 
 // CodeState is the code of the service events in which a node records the state of a service. Onset is when that state
-// began, and Subject is SERVICE@NODE if clients fail at one known node. These events go only into the journal. They use
-// no field that 0.5.0 lacks, so a peer of that version stores them whole.
+// began, and Subject is SERVICE@NODE if clients fail at one known node. These events go only into the journal.
 const CodeState = "state"
 
 // What a state event says about the clients of a service.

@@ -31,18 +31,3 @@ func TestReleasedAlarmRecordsGetTheirFields(t *testing.T) {
 		}
 	}
 }
-
-func TestUpgradeReadsTheDrainedServicesOfAReleasedDaemonOnly(t *testing.T) {
-	const answer = `{"dns":{"names":[{"sites":[
-		{"reason":"web: drained; cache (optional): drained; atm: check-down"},
-		{"reason":"web: drained","drained_services":[]}]}]}}`
-	var status Status
-	if err := json.Unmarshal([]byte(answer), &status); err != nil {
-		t.Fatal(err)
-	}
-	status.Upgrade()
-	sites := status.DNS.Names[0].Sites
-	if diff := cmp.Diff([][]string{{"web"}, {}}, [][]string{sites[0].DrainedServices, sites[1].DrainedServices}); diff != "" {
-		t.Errorf("(-want +got):\n%s", diff)
-	}
-}

@@ -40,9 +40,7 @@ func NewClient(path string) *Client {
 
 // Status returns the daemon's status.
 func (c *Client) Status(ctx context.Context) (control.Status, error) {
-	status, err := ask[control.Status](ctx, c, http.MethodGet, "/v1/status", nil)
-	status.Upgrade() // after an upgrade of the package, the old daemon runs until it is restarted
-	return status, err
+	return ask[control.Status](ctx, c, http.MethodGet, "/v1/status", nil)
 }
 
 // Explain explains one service. The error wraps ErrNotFound if it does not exist.
@@ -67,7 +65,7 @@ func (c *Client) Preview(ctx context.Context, configuration string) (services.Ou
 	return ask[services.Outlook](ctx, c, http.MethodPost, previewPath, strings.NewReader(configuration))
 }
 
-// PreviewRollout returns what a rollout of a configuration would do. A daemon before 0.7.0 treats it as Preview.
+// PreviewRollout returns what a rollout of a configuration would do.
 func (c *Client) PreviewRollout(ctx context.Context, request control.RolloutPreviewRequest) (control.RolloutPreview, error) {
 	path := previewPath + "?rollout"
 	if request.AwaitsFiles {
@@ -208,8 +206,6 @@ func (e *answerError) Unwrap() error {
 		return control.ErrNotFound
 	case http.StatusBadGateway:
 		return control.ErrAway
-	case http.StatusNotImplemented:
-		return errors.ErrUnsupported
 	default:
 		return nil
 	}

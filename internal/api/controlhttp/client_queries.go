@@ -31,7 +31,7 @@ func (c *Client) ExplainName(ctx context.Context, name string, client netip.Addr
 	return ask[control.NameExplanation](ctx, c, http.MethodGet, path, nil)
 }
 
-// RecentOutages returns the outages of the last while. The error wraps errors.ErrUnsupported with a daemon before 0.8.0.
+// RecentOutages returns the outages of the last while.
 func (c *Client) RecentOutages(ctx context.Context, last time.Duration) ([]control.ServiceOutage, error) {
 	query := url.Values{"since": {last.Round(time.Millisecond).String()}}
 	return ask[[]control.ServiceOutage](ctx, c, http.MethodGet, "/v1/outages?"+query.Encode(), nil)

@@ -12,8 +12,7 @@ import (
 	"rhid/internal/sys/duration"
 )
 
-// provisionalPath is the route of a reload that must be confirmed. It is separate from /v1/reload because an older
-// daemon would ignore a new parameter there, and apply the configuration with no rollback.
+// provisionalPath is the route of a reload that must be confirmed.
 const provisionalPath = "/v1/reload/provisional"
 
 func handleReloads(handle route, src control.Source) {

@@ -59,7 +59,7 @@ type keyRequest struct {
 // Handler returns the HTTP interface over src.
 func Handler(src control.Source, log *slog.Logger) http.Handler {
 	mux := http.NewServeMux()
-	handleAll(routes(mux, src, true, log), src)
+	handleAll(routes(mux, src, log), src)
 	// For profiling a busy daemon with go tool pprof, over the socket.
 	mux.HandleFunc("GET /debug/pprof/", pprof.Index)
 	mux.HandleFunc("GET /debug/pprof/profile", pprof.Profile)
@@ -97,11 +97,7 @@ func handleAll(handle route, src control.Source) {
 		}
 		return src.Preview(r.Context(), string(text))
 	})
-	handle("POST /v1/intents", withBody(func(r *http.Request, request intentRequest) (any, error) {
-		i, err := request.resolveAlias()
-		if err != nil {
-			return nil, err
-		}
+	handle("POST /v1/intents", withBody(func(r *http.Request, i control.Intent) (any, error) {
 		i.Who = Caller(r.Context())
 		return struct{}{}, withAttempt(src.Intend(r.Context(), i), describeIntent(&i))
 	}))
@@ -124,7 +120,7 @@ var errReadOnly = errors.New("this socket is for monitoring: it is read-only")
 // MonitorHandler is the read-only subset of Handler.
 func MonitorHandler(src control.Source, log *slog.Logger) http.Handler {
 	mux := http.NewServeMux()
-	handleReadOnly(routes(mux, src, false, log), src)
+	handleReadOnly(routes(mux, src, log), src)
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
 		recordRefusal(src, r, errReadOnly)
 		writeJSON(w, http.StatusForbidden, control.Problem{Error: errReadOnly.Error()}, log)
@@ -135,17 +131,13 @@ func MonitorHandler(src control.Source, log *slog.Logger) http.Handler {
 // route registers a function that answers the requests for a pattern with JSON.
 type route func(pattern string, f func(*http.Request) (any, error))
 
-// routes returns a route that registers on mux. With aliases, each response also has the deprecated field names,
-// which the monitoring interfaces never had.
-func routes(mux *http.ServeMux, src control.Source, aliases bool, log *slog.Logger) route {
+// routes returns a route that registers on mux.
+func routes(mux *http.ServeMux, src control.Source, log *slog.Logger) route {
 	return func(pattern string, f func(*http.Request) (any, error)) {
 		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
 			v, err := f(r)
 			if err != nil {
 				recordRefusal(src, r, err)
-			}
-			if aliases {
-				v = control.WithAliases(v)
 			}
 			reply(w, v, err, log)
 		})
