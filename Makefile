@@ -49,7 +49,7 @@ packages_with = $(shell grep -rlE --include='$(2)' --exclude-dir=.git '$(1)' . 2
 LAB_PARTS = labs-routing labs-clients labs-package labs-alone-routing labs-alone-clients labs-alone-others labs-week
 PARTS     = unit slow race matrix compat $(LAB_PARTS)
 
-.PHONY: test test-all test-parts test-release unit slow race matrix matrix-compare seeds mutate smoke core-labs integration $(LAB_PARTS)
+.PHONY: test test-all test-parts test-release unit slow race matrix scorecard seeds mutate smoke core-labs integration $(LAB_PARTS)
 .PHONY: compat labs-release interop test-kernels test-containerlab measure soak
 .PHONY: build install lint fmt fuzz bench demo lab package packages release vuln clean help check-root check-modules check-way
 
@@ -98,8 +98,9 @@ matrix: ## the simulator's whole fault matrix; FAMILY=hours or SHARD=2/8 for a p
 	RHID_WHOLE_MATRIX=1 $(GO) test -vet=off -count=1 -v -timeout $(MEASURE_TIMEOUT) -run '^Test(Matrix|KnownFailuresAreCases)$$' \
 	  ./internal/test/sim $(if $(FAMILY),-family $(FAMILY)) $(if $(SHARD),-shard $(SHARD)) $(if $(filter 1,$(UPDATE)),-update-known)
 
-matrix-compare: ## list the cases of the matrix that are worse than with the commit AGAINST; FAMILY and SHARD as above
-	@scripts/compare-matrix.sh '$(AGAINST)' $(if $(FAMILY),-family $(FAMILY)) $(if $(SHARD),-shard $(SHARD))
+scorecard: ## compare the matrix's sample with the last release; RECORD=1 makes this tree that release
+	$(GO) test -vet=off -count=1 -v -run '^Test(Matrix|NoNewLastingOutageOrMissingAlarmIsKnown)$$' ./internal/test/sim \
+	  $(if $(filter 1,$(RECORD)),-record testdata/matrix/scorecard.txt -record-released) | grep -v 'excused: '
 
 # A search, not a test: it is part of no other target.
 seeds: ## search the simulators' new seeds for failures; RHID_SEEDS=N, RHID_FIRST_SEED=N

@@ -401,6 +401,9 @@ func (n *node) deliver(events ...failover.Event) {
 	view.Intents = n.cluster.overrides
 	effects := n.engine.Step(w.now, append(events, failover.ClusterObserved{View: view})...)
 	for _, entry := range effects.Journal {
+		if w.onJournal != nil {
+			w.onJournal(n.Host, entry.Event)
+		}
 		if e := entry.Event; e.Kind == "service" {
 			w.Tracef("  %s: %s %s (%s: %s)", n.Name, e.What, e.Subject, e.Code, e.Detail)
 		}

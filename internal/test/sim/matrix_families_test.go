@@ -33,6 +33,9 @@ func caseFamilies() []caseFamily {
 		{"reference", referenceCases},
 		{"signals", signalCases},
 		{"flapping", flappingCases},
+		{"intermittent", intermittentCases},
+		{"aftermath", aftermathCases},
+		{"access-lists", accessListCases},
 		{"partial-loss", partialLossCases},
 	}
 }

@@ -82,17 +82,7 @@ func TestMatrix(t *testing.T) {
 	if len(cases) == 0 {
 		t.Fatal("no case matches the flags")
 	}
-	if *recordFlag != "" && !*updateKnown {
-		runCases(t, cases, func(caseID, []Finding) bool { return true }).record(t, *recordFlag)
-		return
-	}
-	costs := runCases(t, cases, func(id caseID, findings []Finding) bool { return known.check(t, id, findings) })
-	if *recordFlag != "" {
-		costs.record(t, *recordFlag)
-	}
-	if *againstFlag != "" {
-		costs.compare(t, *againstFlag)
-	}
+	runCases(t, cases, func(id caseID, findings []Finding) bool { return known.check(t, id, findings) }).judge(t)
 }
 
 // TestRandomTriples searches new seeds for failures that no known case with fewer faults explains.
@@ -161,9 +151,9 @@ func TestCaseIsRepeatable(t *testing.T) {
 }
 
 // runCases runs cases on all cores, passes their findings to check one at a time, and logs the totals.
-// It returns what each case has cost its clients.
-func runCases(t *testing.T, cases []*matrixCase, check func(caseID, []Finding) bool) (costs caseCosts) {
-	costs = caseCosts{}
+// It returns the scores of the runs.
+func runCases(t *testing.T, cases []*matrixCase, check func(caseID, []Finding) bool) scorecard {
+	scores := scorecard{}
 	const maxTraces = 3
 	var (
 		mu      sync.Mutex
@@ -187,7 +177,7 @@ func runCases(t *testing.T, cases []*matrixCase, check func(caseID, []Finding) b
 					totals.addCase(c, result.after)
 				}
 				totals.addRun(c, &result)
-				costs.add(c, &result)
+				scores[c.scoreName()] = result.score
 				for _, wait := range result.excused {
 					t.Logf("excused: %s: %s", c.id(false), wait)
 				}
@@ -205,14 +195,13 @@ func runCases(t *testing.T, cases []*matrixCase, check func(caseID, []Finding) b
 	close(queue)
 	workers.Wait()
 	t.Logf("%d runs\n%s", len(cases), totals)
-	return costs
+	return scores
 }
 
 type caseResult struct {
 	before, after []Finding // before and after the repair
 	excused       []ExcusedWait
-	waited        time.Duration // the sum of the waits of the client that has waited most
-	resets        int
+	score         score
 	trace         string
 	err           error
 }
@@ -247,6 +236,7 @@ func (c *matrixCase) run(driver func(*World) Driver) (result caseResult) {
 	script := Script{World: w, setup: c.setup}
 	act := func(actions string) { result.err = errors.Join(result.err, script.runActions(actions)) }
 	reloadWithin := c.reloader(w, act)
+	scorer := startScorer(w)
 
 	if c.ordinary != nil {
 		c.ordinary.watch(w)
@@ -291,12 +281,7 @@ func (c *matrixCase) run(driver func(*World) Driver) (result caseResult) {
 	if len(w.Violations) > 0 {
 		result.err = errors.Join(result.err, errors.New(w.Violations[0]))
 	}
-	for _, service := range c.setup.services() {
-		result.resets += w.takeResets(service)
-	}
-	for _, client := range w.clients {
-		result.waited = max(result.waited, client.waited)
-	}
+	result.score = scorer.finish(c.setup.services(), slices.Concat(result.before, result.after))
 	result.excused = w.TakeExcusedWaits()
 	result.trace = w.Trace()
 	return result

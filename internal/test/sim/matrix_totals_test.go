@@ -54,7 +54,7 @@ func (m *matrixTotals) addCase(c *matrixCase, findings []Finding) {
 }
 
 func (m *matrixTotals) addRun(c *matrixCase, result *caseResult) {
-	m.row(c.family)["terminal resets"] += result.resets
+	m.row(c.family)["terminal resets"] += result.score.Resets
 	m.row(c.family)["excused waits"] += len(result.excused)
 	for _, wait := range result.excused {
 		for excuse, length := range wait.Parts {

@@ -27,7 +27,13 @@ const (
 // Firewall is where path probes are dropped.
 type Firewall string
 
-// The firewalls.
+// The routers' access lists. Both admit the services' TCP ports, and so the service probes of those ports.
+const (
+	AtVIPs           Firewall = "vips"       // Nothing else gets to a VIP, not even an echo request.
+	OnlyServicePorts Firewall = "ports-only" // No other probe gets to a VIP, to a host or to the router itself.
+)
+
+// The other firewalls.
 const (
 	NoFirewall   Firewall = ""
 	AtHosts      Firewall = "hosts"
@@ -305,7 +311,8 @@ func (w *World) SendRouted(from *Host, sourcePort uint16, to netip.Addr, deliver
 		return
 	}
 	crosses := target.Site != from.Site && (w.Firewall == BetweenSites || (w.Firewall == TowardsA && target.Site == w.sites[0]))
-	if w.Firewall == AtRouters || crosses || !w.routed(from, target) || !w.forwards(from.router, target.router) {
+	isDenied := w.Firewall == AtRouters || w.Firewall == OnlyServicePorts || (w.Firewall == AtVIPs && vip != nil)
+	if isDenied || crosses || !w.routed(from, target) || !w.forwards(from.router, target.router) {
 		return
 	}
 	if vip != nil {
@@ -321,13 +328,21 @@ func (w *World) SendService(from *Host, source netip.Addr, packet pathprobe.Serv
 	drops := func() bool { return w.rand.Float64() < w.Loss }
 	lost := drops()
 	lost = lost || drops() // the answer
-	if lost || (packet.Port == 0 && w.NoICMP) || from.linkSilent() || w.serviceProbesDropped {
+	if lost || (packet.Port == 0 && w.NoICMP) || from.linkSilent() || w.serviceProbesDropped || w.accessListDrops(packet) {
 		return
 	}
 	if kind, answered := w.answerService(from, source, packet); answered && packet.Kind == pathprobe.Request {
 		packet.Kind = kind
 		w.after(min(linkDelay, w.delay(link{from.Name, from.router})), func() { answer(packet) })
 	}
+}
+
+// accessListDrops reports whether the routers' access list denies a service probe or an echo request.
+func (w *World) accessListDrops(packet pathprobe.ServicePacket) bool {
+	if w.VIP(packet.Server) == nil {
+		return w.Firewall == OnlyServicePorts
+	}
+	return packet.Port == 0 && (w.Firewall == AtVIPs || w.Firewall == OnlyServicePorts)
 }
 
 func (w *World) answerService(from *Host, source netip.Addr, packet pathprobe.ServicePacket) (kind pathprobe.PacketKind, answered bool) {

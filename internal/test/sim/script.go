@@ -171,7 +171,7 @@ func choose[T ~string](value string, choices ...T) (T, error) {
 }
 
 func parseFirewall(value string) (Firewall, error) {
-	return choose(value, AtHosts, AtB1, AtRouters, BetweenSites, TowardsA, B1ProbesOff)
+	return choose(value, AtHosts, AtB1, AtRouters, AtVIPs, OnlyServicePorts, BetweenSites, TowardsA, B1ProbesOff)
 }
 
 // start switches hosts on one after another, so that their timers are out of phase.

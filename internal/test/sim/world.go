@@ -88,6 +88,8 @@ type World struct {
 	OnRoute  func(RouteChange) // optional: a host has changed a route
 	OnTables func()            // optional: the routers' tables may have changed
 
+	onJournal func(*Host, control.Event) // optional: a bare engine has journaled an event
+
 	Violations []string // of a test's own invariants
 
 	driver     Driver
