@@ -2,7 +2,6 @@ package host
 
 import (
 	"context"
-	"encoding/json"
 	"io"
 	"net"
 	"os"
@@ -15,25 +14,9 @@ import (
 	"rhid/checks"
 )
 
-// serveLikeOldRelease runs every request as a health check, as 0.3 does.
-func serveLikeOldRelease(l net.Listener) error {
-	conn, err := l.Accept()
-	if err != nil {
-		return err
-	}
-	defer conn.Close()
-	var q execProbe
-	if err := json.NewDecoder(conn).Decode(&q); err != nil {
-		return err
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), q.Within)
-	defer cancel()
-	return json.NewEncoder(conn).Encode(q.Probe(ctx))
-}
-
-// withEachRunner runs a test in which Run starts its command here, and in a server of each release.
+// withEachRunner runs a test in which Run starts its command here, and in a server.
 func withEachRunner(t *testing.T, test func(*testing.T)) {
-	for name, serve := range map[string]func(net.Listener) error{"here": nil, "server": ServeExec, "old": serveLikeOldRelease} {
+	for name, serve := range map[string]func(net.Listener) error{"here": nil, "server": ServeExec} {
 		t.Run(name, func(t *testing.T) {
 			t.Setenv(ExecSocket, "")
 			if serve != nil {

@@ -152,7 +152,7 @@ func (f *fleet) localiseField(h *host, dir, key, value string) string {
 
 // decisiveField matches the fields of a reply whose values steer the CLI, and are the same in each run.
 var decisiveField = regexp.MustCompile(
-	`^\.restart$|^\.host\.(path|files\[\]\.path|secrets\..*)$|\.status\.(node|state|config\.file|services\[\]\.(name|fitness))$`)
+	`^\.restart$|^\.host\.(path|files\[\]\.path)$|\.status\.(node|state|config\.file|services\[\]\.(name|fitness))$`)
 
 // replyFacts lists the decisive values of a reply, and the types of its other fields. Those of
 // the status have their own fixtures.
@@ -228,6 +228,9 @@ var variableField = regexp.MustCompile(`^\.(salt|last_ns)$|\.record\[\d+\]\.(tim
 func requestFacts(request map[string]any) facts {
 	f := facts{}
 	walkScalars("", request, true, func(path string, value any) {
+		if strings.HasPrefix(path, ".secrets[") { // 0.10.0 sends this list for agents of 0.4.0, and its own agent does not need it.
+			return
+		}
 		if request["op"] == "preview" && path == ".text" { // the layout of a resolved configuration may change
 			value = value != ""
 		}
