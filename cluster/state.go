@@ -76,6 +76,8 @@ type ServiceState struct {
 	// ProxyDown means that the sender's health check gets no answer from the HAProxy on its host (an observation).
 	// Only reports read it.
 	ProxyDown bool `json:"proxy_down,omitempty"`
+	// UnsteadyServers means that the sender's proxy has lost its active servers at least twice in quick succession (an observation).
+	UnsteadyServers bool `json:"unsteady_servers,omitempty"`
 	// NeverFailed means that the sender is in its first hold-down, and has not failed since its start or since it got
 	// the service. Only reports read it.
 	NeverFailed bool `json:"never_failed,omitempty"`

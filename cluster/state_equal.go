@@ -16,7 +16,7 @@ func SameServiceState(s, o ServiceState) bool {
 
 func sameFitness(s, o *ServiceState) bool {
 	return s.State == o.State && s.Maintenance == o.Maintenance && s.NeverFailed == o.NeverFailed && s.ProxyDown == o.ProxyDown &&
-		sameAttempt(s.LastAttempt(), o.LastAttempt()) && slices.Equal(s.FailedPorts, o.FailedPorts)
+		s.UnsteadyServers == o.UnsteadyServers && sameAttempt(s.LastAttempt(), o.LastAttempt()) && slices.Equal(s.FailedPorts, o.FailedPorts)
 }
 
 func sameClients(s, o *ServiceState) bool {
@@ -27,11 +27,14 @@ func sameClients(s, o *ServiceState) bool {
 func samePath(a, b Path) bool {
 	sameRoute := a.Reflected == b.Reflected && a.SiteReached == b.SiteReached && a.PassedInSite == b.PassedInSite &&
 		slices.Equal(a.Nodes, b.Nodes) && slices.Equal(a.Routers, b.Routers) && slices.Equal(a.RoutedFrom, b.RoutedFrom)
-	sameVerdict := a.Suspect == b.Suspect && a.Unreachable == b.Unreachable && a.Filtered == b.Filtered && a.Confirmed == b.Confirmed &&
-		a.SoleObserver == b.SoleObserver
 	samePorts := a.Port == b.Port && slices.Equal(a.LostPorts, b.LostPorts) && a.Closed == b.Closed && a.Proxied == b.Proxied &&
 		a.PortsPassed == b.PortsPassed && slices.Equal(a.Unanswered, b.Unanswered) && a.Survey == b.Survey
-	return a.VIP == b.VIP && sameRoute && a.Service == b.Service && samePorts && sameVerdict
+	return a.VIP == b.VIP && sameRoute && a.Service == b.Service && samePorts && sameVerdicts(&a, &b)
+}
+
+func sameVerdicts(a, b *Path) bool {
+	return a.Suspect == b.Suspect && a.Unreachable == b.Unreachable && a.Filtered == b.Filtered && a.Confirmed == b.Confirmed &&
+		a.SoleObserver == b.SoleObserver && a.Recurs == b.Recurs
 }
 
 func sameForwarding(a, b Forwarding) bool {

@@ -50,6 +50,8 @@ type Path struct {
 	Suspect bool `json:"suspect,omitempty"`
 	// Confirmed is the sender's verdict that a Suspect loss has lasted for loss_time. It stays true even if clients are served.
 	Confirmed bool `json:"confirmed,omitempty"`
+	// Recurs is the sender's verdict that brief losses keep returning. It stays true between those losses.
+	Recurs bool `json:"recurs,omitempty"`
 	// SoleObserver is the sender's verdict that the loss concerns only the sender: since it began, a site peer has
 	// reached the VIP, or the sender's routers have (see RoutedFrom). The likely cause is a filter against the sender's
 	// probes. The verdict depends on the peers' reports.

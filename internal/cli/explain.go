@@ -113,6 +113,7 @@ func printExplanationTables(w page, e *control.Explanation, now time.Time) {
 	printPaths(w, []control.Service{s}, true)
 	printClients(w, []control.Service{s}, true)
 	printAttempts(w, &s, now)
+	printTriedPlaces(w, &s, now)
 	printHandovers(w, []control.Service{s}, true, now)
 	printConnections(w, []control.Service{s}, true)
 	printRoutes(w, control.Status{Services: []control.Service{s}}, true, now)

@@ -71,6 +71,7 @@ func printBriefing(p page, e *control.Explanation, now time.Time) {
 	if hasNextStep || hasGivenUp {
 		p.say("Next: %s.", nextAttemptText(&e.Service, now))
 	}
+	sayTriedPlaces(p, &e.Service, now)
 	isCritical := func(a control.Alarm) bool { return control.Severity(a.Code) == control.Critical }
 	if e.Service.State != control.StateDown || !slices.ContainsFunc(e.Alarms, isCritical) { // The alarm of an outage has its evidence.
 		b.printEvidence()

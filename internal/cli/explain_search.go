@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"rhid/cluster"
@@ -24,6 +25,41 @@ func printAttempts(p page, s *control.Service, now time.Time) {
 	})
 	p.say("next: %s", nextAttemptText(s, now))
 	fmt.Fprintln(p)
+}
+
+// printTriedPlaces shows where signs of a fault have appeared lately, which keeps rhid from repeating a move.
+func printTriedPlaces(p page, s *control.Service, now time.Time) {
+	if len(s.Tried) == 0 {
+		return
+	}
+	tableOf(p, "TRIED SITE SIGN SINCE FORGOTTEN", s.Tried, func(place control.TriedPlace) []string {
+		return []string{place.Node, cmp.Or(place.Site, "-"), signText(place.Sign), age(place.Since, now) + " ago", "in " + age(now, place.Until)}
+	})
+	fmt.Fprintln(p)
+}
+
+// sayTriedPlaces is the brief form of printTriedPlaces.
+func sayTriedPlaces(p page, s *control.Service, now time.Time) {
+	if len(s.Tried) == 0 {
+		return
+	}
+	var places []string
+	for _, place := range s.Tried {
+		places = append(places, fmt.Sprintf("%s (%s)", place.Node, signText(place.Sign)))
+	}
+	last := slices.MaxFunc(s.Tried, func(a, b control.TriedPlace) int { return a.Until.Compare(b.Until) })
+	p.say("Tried: %s. rhid forgets that within %s, or when you run rhid failback.", strings.Join(places, ", "), age(now, last.Until))
+}
+
+func signText(sign control.Sign) string {
+	texts := map[control.Sign]string{
+		control.SignBriefLosses:     "brief losses recur",
+		control.SignLostFlows:       "some flows are lost",
+		control.SignConntrackFull:   "the conntrack table is full",
+		control.SignUnsteadyRouters: "the routers keep failing",
+		control.SignUnsteadyServers: "the servers keep failing",
+	}
+	return cmp.Or(texts[sign], string(sign))
 }
 
 func attemptText(a *control.Attempt) string {

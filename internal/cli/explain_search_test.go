@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -31,6 +32,27 @@ func TestNextAttemptText(t *testing.T) {
 		if got := nextAttemptText(&service, now); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
+	}
+}
+
+func TestTriedPlacesAreShown(t *testing.T) {
+	now := time.Unix(1e9, 0)
+	place := func(node string, ago time.Duration) control.TriedPlace {
+		since := now.Add(-ago)
+		return control.TriedPlace{Node: node, Site: "a", Sign: control.SignBriefLosses, Since: since, Until: since.Add(10 * time.Minute)}
+	}
+	service := control.Service{Tried: []control.TriedPlace{place("a1", 2*time.Minute), place("a2", time.Minute)}}
+	var out strings.Builder
+	sayTriedPlaces(page{Writer: &out}, &service, now)
+	printTriedPlaces(page{Writer: &out}, &service, now)
+	want := `Tried: a1 (brief losses recur), a2 (brief losses recur). rhid forgets that within 9m00s, or when you run rhid failback.
+TRIED  SITE  SIGN                SINCE      FORGOTTEN
+a1     a     brief losses recur  2m00s ago  in 8m00s
+a2     a     brief losses recur  1m00s ago  in 9m00s
+
+`
+	if out.String() != want {
+		t.Errorf("got:\n%s\nwant:\n%s", &out, want)
 	}
 }
 

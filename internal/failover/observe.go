@@ -96,9 +96,11 @@ func (s *service) applyCommands() override.Requests {
 	if asked.Withdrawal {
 		s.requests.Withdrawal = s.view.Now
 	}
-	// A hold-down follows a forgotten series, and the next evaluation ends it.
+	// A hold-down follows what is forgotten here, and the next evaluation ends it. A request may stay open for long, so only a new one clears
+	// the record of attempts.
+	wasRuledOut := asked.Failback && asked.Move && s.evidence.ForgetAttempts()
 	wasUnsteady := asked.Failback && s.evidence.ForgetSeries()
-	if s.awaitsEarlierFailback(asked.Failback) || wasUnsteady {
+	if s.awaitsEarlierFailback(asked.Failback) || wasUnsteady || wasRuledOut {
 		asked.Failback = false
 	}
 	// The request stays open until this node is healthy, has its proxy, and is no longer blocked.
@@ -137,6 +139,7 @@ func (s *service) updateFitness(network evidence.Summary, shared *surroundings) 
 		ProxyExited:       exit.Code != "",
 		PeerReplacesProxy: s.leavesClientsToPeer(),
 		Blocked:           s.blocked,
+		RuledOut:          s.evidence.IsRuledOut(),
 		GivesWay:          s.givesWayToLastResort(),
 		Listens:           s.contact.listens,
 		SharedFailure:     s.sharesFailure(),

@@ -169,12 +169,12 @@ func (s *service) yieldsOnBackups() services.Reason {
 	}
 }
 
-// sitePeerCountsOnServers reports whether a standby of this site is fit, and has not given way for lack of active servers.
+// sitePeerCountsOnServers reports whether a standby of this site is fit, and has not found that the active servers fail.
 func (s *service) sitePeerCountsOnServers() bool {
 	for peer := range s.view.Node.LivePeers {
 		state := peer.Service(s.view.Name)
 		isFit := s.plan.Candidate(peer.Name).Fitness >= services.Trial
-		if isFit && !s.view.Node.IsRemote(peer.Name) && !state.Announcing && !state.OnBackups {
+		if isFit && !s.view.Node.IsRemote(peer.Name) && !state.Announcing && !state.OnBackups && !state.UnsteadyServers {
 			return true
 		}
 	}

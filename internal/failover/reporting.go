@@ -134,6 +134,7 @@ func (s *service) status(drills *drill.Runner) status.Service {
 	out.ClientsSince = s.alarms.ClientsSince
 	out.LANFaultAt = s.alarms.LANFaultAt
 	out.PartialLoss = s.alarms.PartialLoss
+	out.Tried = s.evidence.TriedPlaces()
 	out.NeverReached = s.evidence.NeverReached()
 	out.SpotChecks = s.spotChecks.Published()
 	out.FilteredSince = s.alarms.FilteredSince

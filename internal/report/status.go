@@ -68,6 +68,7 @@ func (s *Snapshot) service(r *Service, vips []announce.VIPStatus) control.Servic
 	out.StandbysProbed = s.probesStandbys(r)
 	out.Readiness = s.readiness(r)
 	out.Search = s.search(r)
+	out.Tried = r.Tried
 	for _, c := range d.Candidates {
 		if c.Node == s.Model.Self.Name { // the candidate's fitness includes operator overrides
 			out.Fitness = c.Fitness

@@ -153,6 +153,7 @@ type Service struct {
 	Verified  Verification `json:"verified,omitempty"` // summary of all Paths, but no better than Evidence
 	Handovers []Handover   `json:"handovers,omitempty"`
 	Search    []Attempt    `json:"recovery,omitempty"` // while some node has failed an attempt, or is about to make one
+	Tried     []TriedPlace `json:"tried,omitempty"`    // where signs of a fault have appeared lately, which limits further moves
 	Clients   []Clients    `json:"clients,omitempty"`  // what the announcing nodes see of their clients, while probes are lost
 
 	Shift *services.TrafficShift `json:"shift,omitempty"` // the shift or fail-back ramp in progress

@@ -27,3 +27,25 @@ type Attempt struct {
 	Next   string    `json:"next,omitempty"`
 	NextAt time.Time `json:"next_at,omitzero"` // zero while it waits for a route to change
 }
+
+// TriedPlace is a node at which a sign of a fault has appeared while it had the service. Such a sign leaves some clients served, and may
+// follow the service, so rhid remembers the place in order not to repeat a move that has not helped.
+type TriedPlace struct {
+	Node  string    `json:"node"`
+	Site  string    `json:"site,omitempty"`
+	Sign  Sign      `json:"sign"`
+	Since time.Time `json:"since"`
+	Until time.Time `json:"until"` // when rhid forgets the place at the latest
+}
+
+// Sign is a kind of indirect evidence of a fault.
+type Sign string
+
+// The signs.
+const (
+	SignBriefLosses     Sign = "brief-losses"     // The probes are lost for a moment, again and again.
+	SignLostFlows       Sign = "lost-flows"       // The host drops some flows, and passes others.
+	SignConntrackFull   Sign = "conntrack-full"   // The host's table of tracked connections is full.
+	SignUnsteadyRouters Sign = "unsteady-routers" // The routers of a LAN keep failing.
+	SignUnsteadyServers Sign = "unsteady-servers" // The proxy keeps losing its active servers.
+)

@@ -13,7 +13,7 @@
 //  1. judgePeerRoutes: is each peer's route in the routers? (hints.go, silent_host.go)
 //  2. judgeSYNProxy: do the ports' answers prove anything? (listeners.go)
 //  3. judgeVIP: for each VIP, does a loss count, is it confirmed or contradicted, and is the VIP unreachable? (loss.go)
-//  4. countLosses: does any node find the service unreachable, now or again and again? (loss.go, flapping*.go, indirect.go)
+//  4. countLosses: does any node find the service unreachable, now or again and again? (loss.go, flapping*.go, attempts.go)
 //  5. judgeGateway, judgeLAN: do the routers of this LAN explain a loss? (gateway.go, stalled_router.go)
 //  6. isFiltered: for each VIP, is the loss only a filter against probes? (probe_filter.go)
 //  7. judgePartialLoss: do some flows fail while others pass, and is this node the cause? (partial_loss.go)
@@ -21,11 +21,12 @@
 //
 // # Conclusions in gossip
 //
-// reportOn, in reports.go, is the one place that turns these conclusions into the five flags of [cluster.Path] that are listed below. A
+// reportOn, in reports.go, is the one place that turns these conclusions into the six flags of [cluster.Path] that are listed below. A
 // rule reads a peer's conclusion only through such a flag, and maintainers/rules.md shows which flags each rule reads.
 //
 //	Suspect       the probes are lost where they are known to pass (step 3)
 //	Confirmed     they have been lost for loss_time (step 3)
+//	Recurs        brief losses keep returning (step 3)
 //	SoleObserver  only this node has the loss: a site peer or this node's router still reaches the VIP (step 3)
 //	Unreachable   nothing explains the loss, and the routes have settled, so nodes may act on it (step 3)
 //	Filtered      the loss lasts although the VIP works (step 6)

@@ -3,10 +3,10 @@ package evidence
 import (
 	"net/netip"
 	"slices"
-	"strings"
 	"time"
 
 	"rhid/cluster"
+	"rhid/internal/api/control"
 	"rhid/internal/failover/clients"
 	"rhid/internal/failover/timing"
 )
@@ -29,7 +29,8 @@ const (
 //
 // The loss is confirmed if the earlier losses that were shorter than loss_time add up to seven times loss_time (14 s). That sum is cleared
 // after GapMemory (30 s) without a loss, or when a standby finds that its own link is the cause. A gap of up to a second on the line
-// between the sites is not added, because TCP bridges it, unless the line has worked for only a second before it.
+// between the sites is not added, because TCP bridges it, unless the line has worked for only a second before it. When the service has
+// moved, the losses at the new node must add at least loss_time.
 //
 // Without this rule, a fault that occurs for one second in every two would never move the service, or page anybody.
 //
@@ -57,11 +58,28 @@ func (j judge) keepsRecurring(vip netip.Prefix) bool {
 	if j.net.OwnLinkDown() && !j.own.Act.Announcing() {
 		gaps.Forget()
 	}
-	// The nodes' sums differ, so each remembers the sign well before the first of them acts on it.
-	if isLost && gaps.Reach(&j.view.Clock, briefLosses*j.lossTime()/2) {
-		verdict.recurrence.see(&j.view.Clock, strings.Join(path.LastReached, ","))
+	if !slices.Equal(verdict.briefLossesAt, path.LastReached) {
+		verdict.briefLossesAt = path.LastReached
+		gaps.Reduce((briefLosses - 1) * j.lossTime())
 	}
+	verdict.isFrequent = gaps.Reach(&j.view.Clock, briefLosses*j.lossTime()/2)
+	j.recordBriefLosses(vip, isLost)
 	return isLost && gaps.Reach(&j.view.Clock, briefLosses*j.lossTime())
+}
+
+// recordBriefLosses records the announcers at which a VIP keeps being lost. The nodes' sums differ, and an announcer may lose none of its
+// own probes. So each node records the sign from half the limit on, also if that is a peer's sum, and all agree before the first one acts.
+func (j judge) recordBriefLosses(vip netip.Prefix, isLost bool) {
+	var recursElsewhere bool
+	for _, report := range j.allReports(vip) {
+		recursElsewhere = recursElsewhere || (report.Recurs && report.Suspect)
+	}
+	switch {
+	case isLost && (j.lossVerdicts[vip].isFrequent || recursElsewhere):
+		j.recordSign(control.SignBriefLosses, j.path(vip).LastReached...)
+	case recursElsewhere && j.own.SteppedDown && j.own.Act.Announcing():
+		j.recordSign(control.SignBriefLosses, j.self())
+	}
 }
 
 // wasLineGap reports whether the latest loss of a VIP's probes has ended within a second, and has come with a silence of the whole other
@@ -102,8 +120,8 @@ func (s *Service) HadLineGap() bool { return slices.ContainsFunc(s.view.VIPs(), 
 // mayMoveForRecurrence applies mayMoveFor to a loss that recurs. No move helps while this LAN's routers keep failing; LANKeepsFailing
 // decides then.
 func (s *Service) mayMoveForRecurrence(vip netip.Prefix) bool {
-	recurrence := s.lossVerdicts[vip].recurrence
-	return !s.hasFrequentLANGaps() && s.mayMoveFor(recurrence, s.candidatesBesides(recurrence.node))
+	announcers := s.path(vip).LastReached
+	return !s.hasFrequentLANGaps() && s.mayMoveFor(control.SignBriefLosses, announcers, s.successorsOf(announcers...))
 }
 
 // hasFrequentLANGaps reports whether the failures of this LAN's routers have added up to the lowest limit.
@@ -122,9 +140,7 @@ func (s *Service) sitePeerReachesItself(vip netip.Prefix) bool {
 // hasFrequentLosses reports whether the brief losses of some VIP add up to half the limit briefLosses. The caller then probes at the fast
 // rate. At the steady rate, a brief loss is detected so late that it may be over before the announcer has examined its clients' traffic.
 func (s *Service) hasFrequentLosses() bool {
-	return slices.ContainsFunc(s.view.VIPs(), func(vip netip.Prefix) bool {
-		return s.lossVerdicts[vip].briefLosses.Reach(&s.view.Clock, briefLosses*s.lossTime()/2)
-	})
+	return slices.ContainsFunc(s.view.VIPs(), func(vip netip.Prefix) bool { return s.lossVerdicts[vip].isFrequent })
 }
 
 // trackRepeatedOutages decides when brief outages are reported as one that lasts.
@@ -160,7 +176,7 @@ func (s *Service) trackRepeatedOutages() {
 // elected in the announcer's place. The sum is cleared after GapMemory (30 s) without a failure, and when clients connect during a failure,
 // which shows that only probes are dropped. Routers that work part of the time are better than no service, so a standby uses its routers
 // again in two cases: the service has stayed unreachable for twice loss_time, or the standby has no path to any announcer even between the
-// failures. If that standby then announces, the move has not helped, and this rule does not make it give way again.
+// failures. The other site has then been tried, so this rule does not make that standby give way again when it announces.
 //
 // Without this rule, each failure would restart the wait of RouterStalled, and the clients would be without service most of the time,
 // although another site is healthy.
@@ -186,13 +202,36 @@ func (s *Service) LANKeepsFailing(givenUp bool, own *clients.Decision) bool {
 		limit = standbyLANGaps * s.lossTime()
 	}
 	keepsFailing := s.lanGaps.Reach(&s.view.Clock, limit)
-	if isStandby || !keepsFailing {
-		s.flappingLAN.moveFailed = keepsFailing && (s.view.Elapsed(s.UnreachableSince, s.stallTime()) || s.isCutOffFromAnnouncers())
+	if keepsFailing {
+		s.recordSign(control.SignUnsteadyRouters, s.announcersThatFailThisLAN()...)
 	}
 	isBackup := s.view.Reported(s.self()).Backup
-	givesWay := keepsFailing && !isBackup && s.mayMoveFor(s.flappingLAN, s.otherSites())
+	givesWay := keepsFailing && !isBackup && s.mayLeaveSiteFor(control.SignUnsteadyRouters)
 	s.enduresLANGap = keepsFailing && isOut && !givesWay && !isStandby && !own.Proven
 	return givesWay
+}
+
+// announcersThatFailThisLAN returns the announcers at which the clients behind this LAN's unsteady routers are known to fail: this node, or
+// those of the other sites if the move there has not helped.
+func (s *Service) announcersThatFailThisLAN() (nodes []string) {
+	if !s.facts.AnnouncingSince.IsZero() {
+		return []string{s.self()}
+	}
+	isCutOff := s.isCutOffFromAnnouncers()
+	isUnreachable := s.view.Elapsed(s.UnreachableSince, s.stallTime())
+	for _, peer := range s.view.Announcers() {
+		hasHadItsTurn := s.view.Elapsed(s.facts.Peer(peer.Name).ExportedSince, s.stallTime())
+		if s.view.Node.IsRemote(peer.Name) && (isCutOff || (isUnreachable && hasHadItsTurn)) {
+			nodes = append(nodes, peer.Name)
+		}
+	}
+	return nodes
+}
+
+// mayLeaveSiteFor applies mayMoveFor to a sign that all nodes of this site share.
+func (s *Service) mayLeaveSiteFor(sign control.Sign) bool {
+	site := slices.DeleteFunc(slices.Clone(s.view.Model.Conf.Order), s.view.Node.IsRemote)
+	return s.mayMoveFor(sign, site, s.successorsOf(site...))
 }
 
 // LANFails reports whether this LAN's routers seemed to fail at the last call of LANKeepsFailing.
@@ -215,21 +254,10 @@ func (s *Service) isInLANGap(vip netip.Prefix, givenUp bool, own *clients.Decisi
 // node's probes for longer than a brief failure of the routers would explain.
 func (s *Service) isCutOffFromAnnouncers() bool {
 	mayBeReached := func(peer *cluster.NodeView) bool {
-		return !s.view.Node.IsRemote(peer.Name) || !s.view.Elapsed(s.net.ProbesOf(peer.Name).UplinkLostAt, s.stallTime()+timing.Rejoin)
+		return !s.view.Node.IsRemote(peer.Name) || !s.view.Elapsed(s.net.ProbesOf(peer.Name).UplinkLostAt, s.longestGap())
 	}
 	announcers := s.view.Announcers()
 	return len(announcers) > 0 && !slices.ContainsFunc(announcers, mayBeReached)
-}
-
-// otherSites returns the states of the other sites' nodes. Each brief failure of the routers may interrupt gossip, so a node that has only
-// just become unheard counts too.
-func (s *Service) otherSites() (states []cluster.ServiceState) {
-	for peer := range s.view.Node.Peers {
-		if s.view.Node.IsRemote(peer.Name) && (peer.Liveness == cluster.Alive || s.view.Within(peer.Since, s.stallTime()+timing.Rejoin)) {
-			states = append(states, peer.Service(s.view.Name))
-		}
-	}
-	return states
 }
 
 // ForgetSeries takes an operator's word that the servers and the route are steady again. It reports whether this node had given way for

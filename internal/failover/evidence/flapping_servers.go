@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"rhid/cluster"
+	"rhid/internal/api/control"
 	"rhid/internal/failover/timing"
 )
 
@@ -13,10 +13,13 @@ import (
 //
 // Capability: fitness.
 
-// These are the numbers of losses at which a node gives way. A standby comes first, so that it is not elected in the announcer's place.
+// These are numbers of losses in one series.
 const (
-	standbyServerLosses   = 2
-	announcerServerLosses = 3
+	// unsteadyServerLosses keeps a standby from replacing an announcer that gives way for its servers. It is the lower number, because a
+	// standby's proxy has no clients, and may miss a loss.
+	unsteadyServerLosses = 2
+	// failingServerLosses makes any node give way.
+	failingServerLosses = 3
 )
 
 // serverLosses is a series of losses, each less than GapMemory after the one before.
@@ -26,21 +29,46 @@ type serverLosses struct {
 	beganAt time.Time // when it began
 	lastAt  time.Time // when the servers were last seen to be lost
 
-	sign      sign
 	givesWay  bool
 	isEndured bool // The servers are lost again, and this announcer stays all the same.
 }
 
 // ServersKeepFailing decides when a node gives way because its proxy loses its active servers again and again.
 //
-// A standby gives way at the second loss, and an announcer at the third if mayMoveFor allows that. Either does so until there has been no
-// loss for GapMemory (30 s), or until a loss ends that was long enough to act on by itself. The argument isLost says that the servers are
-// lost now, and awaitsPeer that a site peer may yet notice.
+// A node gives way at the third loss; an announcer does so only if mayMoveFor allows that. A standby that has had two losses gives way
+// together with the announcer, and otherwise keeps its place in the order. That lasts until there has been no loss for GapMemory (30 s), or
+// until a loss ends that was long enough to act on by itself. The argument isLost says that the servers are lost now, and awaitsPeer that
+// a site peer may yet notice.
 //
 // Without this rule, each return of a server in a crash loop would restart the wait of yieldsOnBackups, beside a healthy site.
 //
-// Scripts: servers-crash-in-a-loop, shared-servers-restart.
+// Scripts: servers-crash-in-a-loop, shared-servers-restart, restarted-servers-keep-the-order.
 func (s *Service) ServersKeepFailing(isLost, awaitsPeer bool) bool {
+	losses := &s.servers
+	s.countServerLosses(isLost)
+	isStandby := s.facts.AnnouncingSince.IsZero()
+	keepsFailing := isLost && losses.count >= failingServerLosses
+	switch {
+	case isStandby:
+		losses.givesWay = losses.givesWay || keepsFailing
+		for _, peer := range s.view.Announcers() {
+			theirs := peer.Service(s.view.Name)
+			losses.givesWay = losses.givesWay || (theirs.OnBackups && s.HasUnsteadyServers())
+			if theirs.OnBackups && theirs.UnsteadyServers {
+				s.recordSign(control.SignUnsteadyServers, peer.Name)
+			}
+		}
+	case keepsFailing && !losses.givesWay:
+		s.recordSign(control.SignUnsteadyServers, s.self())
+		successors := slices.DeleteFunc(s.successorsOf(s.self()), func(next successor) bool { return next.OnBackups || next.UnsteadyServers })
+		losses.givesWay = !awaitsPeer && s.mayMoveFor(control.SignUnsteadyServers, []string{s.self()}, successors)
+	}
+	losses.isEndured = keepsFailing && !isStandby && !awaitsPeer && !losses.givesWay
+	return losses.givesWay
+}
+
+// countServerLosses adds a new loss to the series, and ends a series that is over.
+func (s *Service) countServerLosses(isLost bool) {
 	losses := &s.servers
 	if isLost && !losses.lasts {
 		losses.count++
@@ -52,26 +80,12 @@ func (s *Service) ServersKeepFailing(isLost, awaitsPeer bool) bool {
 	losses.lasts = isLost
 	wasLasting := losses.lastAt.Sub(losses.beganAt) > s.stallTime()+timing.SilentServerSpread
 	if !isLost && (wasLasting || !s.view.Within(losses.lastAt, timing.GapMemory)) {
-		*losses = serverLosses{sign: losses.sign}
+		*losses = serverLosses{}
 	}
-	isStandby := s.facts.AnnouncingSince.IsZero()
-	keepsFailing := isLost && losses.count >= announcerServerLosses
-	switch {
-	case isStandby:
-		losses.givesWay = losses.givesWay || losses.count >= standbyServerLosses
-	case keepsFailing && !losses.givesWay:
-		losses.sign.see(&s.view.Clock, s.self())
-		hasServers := slices.DeleteFunc(s.candidatesBesides(s.self()), func(state cluster.ServiceState) bool { return state.OnBackups })
-		losses.givesWay = !awaitsPeer && s.mayMoveFor(losses.sign, hasServers)
-	}
-	for _, peer := range s.view.Announcers() {
-		if isStandby && peer.Service(s.view.Name).OnBackups {
-			losses.sign.see(&s.view.Clock, peer.Name)
-		}
-	}
-	losses.isEndured = keepsFailing && !isStandby && !awaitsPeer && !losses.givesWay
-	return losses.givesWay
 }
+
+// HasUnsteadyServers reports whether the proxy has lost its active servers repeatedly, so that a move here would not escape a crash loop.
+func (s *Service) HasUnsteadyServers() bool { return s.servers.count >= unsteadyServerLosses }
 
 // HasServerLosses reports whether the proxy has lost its active servers within GapMemory.
 func (s *Service) HasServerLosses() bool { return s.servers.count > 0 }

@@ -37,10 +37,11 @@ type lossVerdict struct {
 	answeredSince  time.Time // since when the probes have not been lost
 	followsClosely bool      // The latest loss began less than LinePause after the one before.
 
-	briefLosses timing.Gaps
-	recurs      bool // The brief losses have added up to their limit (see keepsRecurring), and the probes are lost again.
-	recurrence  sign
-	isEndured   bool // The loss recurs, but no move is expected to help.
+	briefLosses   timing.Gaps
+	briefLossesAt []string // the announcers that the probes reached before the latest brief loss
+	isFrequent    bool     // The brief losses have added up to half their limit.
+	recurs        bool     // The brief losses have added up to their limit (see keepsRecurring), and the probes are lost again.
+	isEndured     bool     // The loss recurs, but no move is expected to help.
 
 	// knownFilter says which probes some node has found to be dropped by a filter against probes, since the probes last passed. It is kept
 	// when the service moves.

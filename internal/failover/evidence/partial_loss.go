@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"rhid/cluster"
+	"rhid/internal/api/control"
 	"rhid/internal/failover/flowloss"
 	"rhid/internal/failover/search"
 	"rhid/internal/failover/timing"
@@ -23,8 +24,6 @@ type partialLossVerdict struct {
 	isReported bool          // Some node has found lost flows, or announces with a full conntrack table.
 	here       flowloss.Loss // the loss among the flows that go to this node
 	hereSince  time.Time
-	fullTable  sign
-	lostInHost sign // A loss on a link has no sign, because each node has its own link.
 
 	hasLossyLink      bool
 	soleObserverSince time.Time // since when this node loses flows on a path where another node loses none
@@ -53,7 +52,7 @@ func (j judge) judgePartialLoss() {
 		}
 		elsewhere := reports.Worst(func(l flowloss.Loss) bool { return l.Node != j.self() })
 		if elsewhere.Place == flowloss.AtServer && !j.own.Act.Announcing() {
-			verdict.lostInHost.see(&j.view.Clock, elsewhere.Node)
+			j.recordSign(control.SignLostFlows, elsewhere.Node)
 		}
 		failsElsewhere = failsElsewhere || elsewhere.Place == flowloss.AtServer
 		verdict.hasLossyLink = verdict.hasLossyLink || reports.HasLossyLink(j.self())
@@ -63,12 +62,12 @@ func (j judge) judgePartialLoss() {
 	verdict.isSoleObserver = j.view.Elapsed(verdict.soleObserverSince, timing.PartialLossLasts)
 	j.view.TrackSince(&verdict.hereSince, verdict.here.Place.SinglesOutServer())
 	if verdict.here.Place == flowloss.AtServer {
-		verdict.lostInHost.see(&j.view.Clock, j.self())
+		j.recordSign(control.SignLostFlows, j.self())
 	}
 	if verdict.isReported {
 		for _, node := range j.view.Exporters() {
 			if j.view.Reported(node).ConntrackFull && (node == j.self() || !j.own.Act.Announcing()) {
-				verdict.fullTable.see(&j.view.Clock, node)
+				j.recordSign(control.SignConntrackFull, node)
 			}
 		}
 	}
@@ -103,12 +102,13 @@ func (s *Service) PartialFault(own *Own, hasListeners bool) (fault search.Fault,
 	}
 	mayBeOtherRoute := s.view.HasUnheardCandidate() || s.view.Within(judge{s, own}.newestRoute(), s.settleTime())
 	isUncertain := place == flowloss.AtServer && (mayBeOtherRoute || !hasListeners)
-	successors := s.candidatesBesides(s.self())
+	successors := s.successorsOf(s.self())
 	allHaveSurveyed := !slices.ContainsFunc(successors, owesSurvey)
 	allHaveSurveyed = allHaveSurveyed && (place != flowloss.AtServer || slices.ContainsFunc(s.view.Reported(s.self()).Paths, isSurveyed))
 	awaitsSurveys := !allHaveSurveyed && s.view.Within(verdict.hereSince, timing.SurveyWait)
-	signs := map[flowloss.Place]sign{flowloss.Conntrack: verdict.fullTable, flowloss.AtServer: verdict.lostInHost}
-	if isUncertain || awaitsSurveys || !s.mayMoveFor(signs[place], successors) {
+	// A loss on a link is not recorded as a sign, because each node has its own link.
+	signs := map[flowloss.Place]control.Sign{flowloss.Conntrack: control.SignConntrackFull, flowloss.AtServer: control.SignLostFlows}
+	if isUncertain || awaitsSurveys || !s.mayMoveFor(signs[place], []string{s.self()}, successors) {
 		return fault, false
 	}
 	if !own.SteppedDown {
@@ -119,8 +119,8 @@ func (s *Service) PartialFault(own *Own, hasListeners bool) (fault search.Fault,
 }
 
 // owesSurvey reports whether a fit node has yet to finish its survey.
-func owesSurvey(state cluster.ServiceState) bool {
-	return state.Fitness >= services.Trial && !slices.ContainsFunc(state.Paths, isSurveyed)
+func owesSurvey(next successor) bool {
+	return next.Fitness >= services.Trial && !slices.ContainsFunc(next.Paths, isSurveyed)
 }
 
 func isSurveyed(path cluster.Path) bool { return path.Survey.Port != 0 }

@@ -22,6 +22,7 @@ func (s *Service) reportOn(vip netip.Prefix) cluster.Path {
 	report.SoleObserver = verdict.soleObserver
 	report.Unreachable = verdict.unreachable
 	report.Filtered = verdict.filtered
+	report.Recurs = verdict.isFrequent
 	return report
 }
 

@@ -36,6 +36,7 @@ type Service struct {
 	outages        timing.Gaps
 	outagePausedAt time.Time // when the last outage ended, while KeepsFailingSince is set
 
+	attempts   []attempt
 	servers    serverLosses
 	diversions diversions
 	cutOffs    cutOffs
@@ -43,7 +44,6 @@ type Service struct {
 	lanFault         cluster.LANFault
 	lanGaps          timing.Gaps
 	isInLANGapNow    bool
-	flappingLAN      sign      // Its move has failed if the other sites do not serve this LAN's clients.
 	enduresLANGap    bool      // The LAN keeps failing, fails now, and this announcer stays all the same.
 	servedInGapSince time.Time // since when clients connect although the LAN's routers seem to fail
 
@@ -179,6 +179,7 @@ func (s *Service) Update(own *Own) Summary {
 	j.judgeSYNProxy() // step 2
 	s.facts.LearnPortHistory(own.Act.Verdict == services.Announce)
 
+	s.endAttempts()
 	for _, vip := range s.view.VIPs() {
 		j.judgeVIP(vip) // step 3
 	}

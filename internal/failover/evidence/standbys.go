@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"rhid/cluster"
+	"rhid/internal/api/control"
 	"rhid/internal/failover/clients"
 	"rhid/internal/failover/readiness"
 	"rhid/services"
@@ -18,7 +19,7 @@ import (
 // describeStandbys reports, for each port, whether the nodes that could take over would accept its clients.
 func (s *Service) describeStandbys() (known clients.Standbys) {
 	successors, areFit := s.possibleSuccessors()
-	if s.ConntrackIsFull() && s.partialLoss.fullTable.moveFailed {
+	if s.ConntrackIsFull() && s.hasRunOutOfPlaces(control.SignConntrackFull) {
 		// The load would fill the next node's table too. The standby probes cannot show that, because a standby has no load.
 		return clients.Standbys{NoneAccepts: readiness.PortsOf(s.view.Model.Conf)}
 	}

@@ -52,7 +52,9 @@ func (j judge) awaitsVerdict(peer *cluster.NodeView) bool {
 	}
 	for _, vip := range j.view.VIPs() {
 		for node, report := range j.allReports(vip) {
-			if j.view.Node.SiteOf(node) == peer.Site && mayBeDark(report) && report.Suspect {
+			// A loss that recurs is acted on at once, so the report from the peer's site may still be on its way.
+			isLostThere := (mayBeDark(report) && report.Suspect) || (report.Recurs && j.lossVerdicts[vip].recurs)
+			if j.view.Node.SiteOf(node) == peer.Site && isLostThere {
 				return true
 			}
 		}

@@ -168,8 +168,8 @@ func (s *Service) describeRestart(state *services.State, in *Input) {
 
 // trackBlock decides what a blocked standby's place in the election is, and how it gets its usual place back.
 //
-// A blocked standby (one whose standby probes show that it would not accept clients) comes after every other standby. If the standby would take
-// the service once it is repaired, the repair starts a hold-down. A node that announces is never blocked.
+// A blocked standby (one whose standby probes show that it would not accept clients) comes after every other standby. If the standby would
+// take the service once it is repaired, the repair starts a hold-down. A node that announces is never blocked.
 //
 // The result reports whether a hold-down has started.
 //

@@ -84,6 +84,7 @@ type Input struct {
 	ProxyExited       bool // the local proxy, such as HAProxy, has exited, which is the cause of NoListener
 	PeerReplacesProxy bool // this node's proxy has exited, and another node has a route for the proxy's clients
 	Blocked           bool // standby probes show that this node would not accept clients
+	RuledOut          bool // the service has lately had to leave this standby or its site; see evidence.IsRuledOut
 	// This node is stopping and withdraws its route, so it must no longer be elected before a node that has stepped down.
 	GivesWay bool
 	Listens  bool // this node has been out of contact, and waits for gossip to show whether another node has taken over
@@ -143,6 +144,10 @@ func (s *Service) Update(in *Input) services.State {
 	s.reload.apply(s.view, &state, in.Announcing)
 	if in.Demotion.Code != "" {
 		state.Impair(in.Demotion)
+	}
+	if in.RuledOut {
+		const why = "fail-back waits, because the service has lately kept failing here or in this site"
+		state.Impair(services.Reason{Code: services.CodeFailback, Evidence: why})
 	}
 	s.applyOverload(&state, in)
 	state.KeepsClients = s.restart.KeepsClients(s.dns, s.view, &state, in.Ramping)

@@ -156,9 +156,10 @@ func (s *Service) hasPriorClaim(in *Input, peer string, state *services.State) b
 
 // holdDownAfterImpairment decides whether a node that has lost the service without failing is subject to the fail-back policy.
 //
-// The policy applies whatever made the node lose the service: a route that was refused or not exported, a degraded check or link, or
-// rejection by a peer. The hold-down starts when that cause ends. For a route that was refused or not exported, it starts when the back-off
-// before the next attempt ends. There is no hold-down if the node is still elected, or if an operator has asked for the new attempt.
+// The policy applies whatever made the node lose the service: a route that was refused or not exported, a degraded check or link, a
+// failed attempt, or rejection by a peer. The hold-down starts when that cause ends. For a route that was refused or not exported,
+// it starts when the back-off before the next attempt ends. There is no hold-down if the node is still elected, or if an operator has asked
+// for the new attempt.
 //
 // Without this rule, the node would take the clients back at its next attempt, even with `failback: manual`.
 //
@@ -166,7 +167,7 @@ func (s *Service) hasPriorClaim(in *Input, peer string, state *services.State) b
 func (s *Service) holdDownAfterImpairment(in *Input) {
 	health, _ := s.tracker.State(s.view.Now)
 	degraded := health.Code == services.CodeDegraded || in.Demotion.Code != ""
-	impaired := in.Export.Overdue || degraded || s.view.Node.Rejected()
+	impaired := in.Export.Overdue || degraded || in.RuledOut || s.view.Node.Rejected()
 	recovered := s.impaired && !impaired
 	s.impaired = impaired
 	if recovered && in.Plan.Verdict != services.Announce && !in.Export.RetryAsked {

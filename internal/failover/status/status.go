@@ -58,6 +58,7 @@ type Service struct {
 	UndoneSince       time.Time // when some node took the service back, because clients failed at its successor
 
 	PartialLoss PartialLoss
+	Tried       []control.TriedPlace // the record of attempts
 
 	// NeverReached lists the VIPs whose path probes from this node are lost, and are not known to have ever passed.
 	NeverReached []netip.Prefix

@@ -71,7 +71,7 @@ const (
 	LineGap = time.Second - LossNoticed + 250*time.Millisecond
 	// LinePause separates a line that has a gap now and then from one that fails half of the time. It includes the time to notice a loss.
 	LinePause = 2 * time.Second
-	// MoveMemory is how long a node remembers an indirect sign of a fault, in order to recognise it at the next announcer.
+	// MoveMemory is how long a node remembers a place at which an indirect sign of a fault has appeared.
 	MoveMemory = 10 * time.Minute
 	// OutagePause is how long a service that keeps failing must work before its alarm ends.
 	OutagePause = 8 * time.Second

@@ -45,6 +45,9 @@ func (g *Gaps) Ignore() { g.ignored = true }
 // Forget discards the present gap and the earlier ones.
 func (g *Gaps) Forget() { *g = Gaps{scale: g.scale, since: g.since, ignored: true} }
 
+// Reduce lowers the sum of the earlier gaps to a limit, if it is higher.
+func (g *Gaps) Reduce(limit time.Duration) { g.sum = min(g.sum, limit) }
+
 // Reach reports whether the gaps, including the present gap, add up to a limit.
 func (g *Gaps) Reach(c *Clock, limit time.Duration) bool {
 	missing := limit - g.sum

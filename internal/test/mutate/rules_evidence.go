@@ -93,9 +93,12 @@ var evidenceRules = []rule{
 
 	{"ecmp-member-fails-unheard", "evidence/several_announcers.go", "j.SaysAble(peer.Name)", "!OFF && $"},
 
-	{"half-dead-bond-without-successor", "evidence/indirect.go", "slices.ContainsFunc(successors, isWorthTrying)", "(OFF || $)"},
-	{"load-fills-every-conntrack-table", "evidence/partial_loss.go", "verdict.fullTable,", "mutatedValue(OFF, sign{}, verdict.fullTable),"},
-	{"every-host-drops-briefly", "evidence/indirect.go", "!g.moveFailed", "(OFF || $)"},
+	{"half-dead-bond-without-successor", "evidence/attempts.go", "next.isWorthTrying()", "(OFF || $)"},
+	{"load-fills-every-conntrack-table", "evidence/attempts.go", "a.sign == sign && !slices.Contains(from, a.node)", "!OFF && $"},
+	{"every-host-drops-briefly", "evidence/attempts.go", "slices.ContainsFunc(triedSites, isAnotherSite)", "!OFF && $"},
+	{"site-drops-briefly", "evidence/attempts.go", "slices.Contains(signs, a.sign)", "!OFF && $"},
+	{"old-burst-blocks-no-move", "evidence/attempts.go", "slices.Contains(ended, a.sign)", "(!OFF && $)"},
+	{"restarted-servers-keep-the-order", "evidence/flapping_servers.go", "theirs.OnBackups && s.HasUnsteadyServers()", "OFF || $"},
 	{"servers-crash-in-a-loop", "proxy_servers.go", "isDue || keepsFailing", "isDue || (!OFF && keepsFailing)"},
 	{"servers-go-with-the-gateway", "proxy_servers.go", "return !isOwnFault", "return !OFF && !isOwnFault"},
 	{"line-keeps-going-silent", "evidence/silent_host.go", "!replaced && !j.isObsolete(peer)", "(!OFF || j.usesBGP()) && $"},

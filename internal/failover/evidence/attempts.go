@@ -1,0 +1,192 @@
+package evidence
+
+import (
+	"slices"
+	"time"
+
+	"rhid/cluster"
+	"rhid/internal/api/control"
+	"rhid/internal/failover/timing"
+	"rhid/services"
+)
+
+// Some signs of a fault are indirect: brief losses that recur, a loss of some flows, a full conntrack table, a LAN that flaps, and servers
+// that keep failing. Some clients are still served, and the cause may follow the service. So a move for such a sign is an attempt, and this
+// file has the record of the places that have been tried.
+//
+// Capability: probes.
+
+// attempt records that a sign has appeared at a node while that node had the service.
+type attempt struct {
+	sign    control.Sign
+	node    string
+	firstAt time.Time
+	lastAt  time.Time
+
+	servesSince time.Time // since when the node has had a route; zero while it has none
+}
+
+// recordSign notes that a sign shows now at some announcers.
+func (s *Service) recordSign(sign control.Sign, nodes ...string) {
+	for _, node := range nodes {
+		i := slices.IndexFunc(s.attempts, func(a attempt) bool { return a.sign == sign && a.node == node })
+		if i < 0 {
+			i = len(s.attempts)
+			s.attempts = append(s.attempts, attempt{sign: sign, node: node, firstAt: s.view.Now})
+		}
+		s.attempts[i].lastAt = s.view.Now
+	}
+}
+
+// endAttempts decides how long the record remembers a place.
+//
+// A place is forgotten MoveMemory (10 min) after the sign first appeared there, however long the fault lasts. All places of a sign are
+// forgotten once one of them has served for GapMemory (30 s) without that sign, because the fault has then ended.
+//
+// Without this rule, one burst that fills every conntrack table would keep the service at a node whose table fills up later.
+//
+// Script: old-burst-blocks-no-move.
+func (s *Service) endAttempts() {
+	var ended []control.Sign
+	for i := range s.attempts {
+		a := &s.attempts[i]
+		s.view.TrackSince(&a.servesSince, s.view.Reported(a.node).IsExported())
+		if !a.servesSince.IsZero() && s.view.Elapsed(timing.Latest(a.servesSince, a.lastAt), timing.GapMemory) {
+			ended = append(ended, a.sign)
+		}
+	}
+	s.attempts = slices.DeleteFunc(s.attempts, func(a attempt) bool {
+		return slices.Contains(ended, a.sign) || s.view.Elapsed(a.firstAt, timing.MoveMemory) || !s.view.Node.IsConfigured(a.node)
+	})
+}
+
+// mayMoveFor decides whether an indirect sign of a fault may move the service away from some announcers.
+//
+// Such a move is an attempt. It needs a successor that is fit, and that is not known to have such a sign itself. A blocked standby counts,
+// because its standby probes may be wrong. The first attempt goes to any other node. If the sign appears at a second node of that site, the
+// next attempt goes to another site. If it appears there too, or there is no other site, the service stays until endAttempts has
+// forgotten those places.
+//
+// Without this rule, a load that fills each conntrack table in turn would take the service from node to node for ever, or a fault of one
+// site's routers would keep the service behind them.
+//
+// Scripts: load-fills-every-conntrack-table, every-host-drops-briefly, site-drops-briefly, flapping-lan-tries-blocked-site,
+// half-dead-bond-at-standby-too.
+func (s *Service) mayMoveFor(sign control.Sign, from []string, successors []successor) bool {
+	var triedSites []string
+	for _, a := range s.attempts {
+		if a.sign == sign && !slices.Contains(from, a.node) {
+			triedSites = append(triedSites, s.view.Node.SiteOf(a.node))
+		}
+	}
+	isAnotherSite := func(site string) bool {
+		return !slices.ContainsFunc(from, func(node string) bool { return s.view.Node.SiteOf(node) == site })
+	}
+	// With `scope: site`, the service has not come from that other site, so this site's nodes still get their attempts.
+	if s.view.Model.Conf.Scope != "site" && slices.ContainsFunc(triedSites, isAnotherSite) {
+		return false
+	}
+	return slices.ContainsFunc(successors, func(next successor) bool {
+		return next.isWorthTrying() && !slices.Contains(triedSites, s.view.Node.SiteOf(next.node))
+	})
+}
+
+// hasRunOutOfPlaces reports whether a sign has followed the service to this node, and allows no further attempt.
+func (s *Service) hasRunOutOfPlaces(sign control.Sign) bool {
+	hasFollowed := slices.ContainsFunc(s.attempts, func(a attempt) bool { return a.sign == sign && a.node != s.self() })
+	return hasFollowed && !s.mayMoveFor(sign, []string{s.self()}, s.successorsOf(s.self()))
+}
+
+// IsRuledOut decides whether the attempts have ruled this standby out.
+//
+// A standby is ruled out while the record has the same sign at two nodes of its site. No probe can show that brief losses are repaired, so
+// for that sign one node is enough, if it is this standby, or if the service has gone to another site. A standby that is ruled out comes
+// after the other standbys, and the service does not fail back to it.
+//
+// Without this rule, a fault of a site with three nodes would move the service once more, and a fail-back would return it to the fault.
+//
+// Script: site-drops-briefly.
+func (s *Service) IsRuledOut() bool {
+	if !s.facts.AnnouncingSince.IsZero() {
+		return false
+	}
+	var signs []control.Sign
+	for _, a := range s.attempts {
+		if s.view.Node.IsRemote(a.node) {
+			continue
+		}
+		isUnrepaired := a.sign == control.SignBriefLosses && (a.node == s.self() || s.hasLeftSite())
+		if isUnrepaired || slices.Contains(signs, a.sign) {
+			return true
+		}
+		signs = append(signs, a.sign)
+	}
+	return false
+}
+
+// hasLeftSite reports whether no node of this site announced when it was last heard, and a node of another site did.
+func (s *Service) hasLeftSite() (isElsewhere bool) {
+	for peer := range s.view.Node.Peers {
+		if !peer.Service(s.view.Name).IsExported() {
+			continue
+		}
+		if !s.view.Node.IsRemote(peer.Name) {
+			return false
+		}
+		isElsewhere = isElsewhere || s.view.SameScope(peer)
+	}
+	return isElsewhere
+}
+
+// TriedPlaces returns the record, in the order in which the signs have appeared.
+func (s *Service) TriedPlaces() (places []control.TriedPlace) {
+	for _, a := range s.attempts {
+		places = append(places, control.TriedPlace{
+			Node: a.node, Site: s.view.Node.SiteOf(a.node), Sign: a.sign, Since: a.firstAt, Until: a.firstAt.Add(timing.MoveMemory),
+		})
+	}
+	return places
+}
+
+// ForgetAttempts takes an operator's word that every place may be tried again, and that the line between the sites is steady. It reports
+// whether this node had been ruled out.
+func (s *Service) ForgetAttempts() (wasRuledOut bool) {
+	wasRuledOut = s.IsRuledOut()
+	s.attempts = nil
+	s.cutOffs = cutOffs{}
+	return wasRuledOut
+}
+
+// successor is a node that could get the service, with what it has last published.
+type successor struct {
+	cluster.ServiceState
+
+	node string
+}
+
+// isWorthTrying reports whether the node could take over, and has no indirect sign of a fault itself.
+func (n *successor) isWorthTrying() bool {
+	hasLossyLink := slices.ContainsFunc(n.Paths, func(p cluster.Path) bool { return p.Survey.Link == cluster.LinkLossy })
+	losesFlows := n.Readiness != nil && slices.ContainsFunc(n.Readiness.Ports, func(test cluster.PortTest) bool {
+		return test.Finding == cluster.StandbyLossyLink
+	})
+	return isFit(&n.State) && !hasLossyLink && !losesFlows && !n.ConntrackFull
+}
+
+// successorsOf returns the candidates, including this node, that could serve in the place of some announcers. Each gap of a link or a
+// router may interrupt gossip, so a peer that has only just become unheard counts too.
+func (s *Service) successorsOf(from ...string) (successors []successor) {
+	for _, name := range s.view.Model.Conf.Order {
+		state := s.view.Reported(name)
+		if peer := s.view.Node.Peer(name); peer != nil && peer.Liveness == cluster.Dead && s.view.Within(peer.Since, s.longestGap()) {
+			state = peer.Service(s.view.Name)
+		}
+		if state.Fitness > services.Out && !slices.Contains(from, name) {
+			successors = append(successors, successor{ServiceState: state, node: name})
+		}
+	}
+	return successors
+}
+
+// longestGap is how long gossip or probes may stay away because of one brief failure of the routers.
+func (s *Service) longestGap() time.Duration { return s.stallTime() + timing.Rejoin }
