@@ -308,10 +308,16 @@ func (d *deployment) judgeRest() {
 	if len(diagnosis.Nodes) != len(nodes) {
 		d.T.Errorf("doctor has examined %v, want %v", diagnosis.Nodes, nodes)
 	}
+	warnsOfVersions := false
 	for _, f := range diagnosis.Findings {
-		if f.Severity != control.SeverityInfo && !dependsOnMachine(&f) {
+		if f.Code == "version-differs" {
+			warnsOfVersions = true
+		} else if f.Severity != control.SeverityInfo && !dependsOnMachine(&f) {
 			d.T.Errorf("doctor: %+v", f)
 		}
+	}
+	if warnsOfVersions != d.isMixed {
+		d.T.Errorf("the nodes should run different versions: %t; but doctor finds %+v", d.isMixed, diagnosis.Findings)
 	}
 }
 

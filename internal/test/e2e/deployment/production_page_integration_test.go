@@ -51,6 +51,7 @@ type deployment struct {
 	judgedUntil time.Time    // Connections that began earlier belong to an earlier step.
 
 	lastOutageEnd time.Time // of any service, in the steps so far
+	isMixed       bool      // The nodes run two versions.
 }
 
 // TestProductionPage runs docs/getting-started/production.md on fresh hosts, and on the running cluster of the case study.
