@@ -4,8 +4,11 @@ package routers_test
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
+
+	"github.com/google/go-cmp/cmp"
 
 	"rhid/internal/test/banklab"
 	"rhid/internal/test/labcluster"
@@ -43,6 +46,56 @@ func TestLANFailsAgainAndAgain(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// Both routers of Beijing drop the VIP on its way to their hosts, for 1.5 s in every 3.5 s. The second node there fares no better, so
+// Shanghai must get the service, and keep it while the fault goes on.
+func TestSiteDropsTheVIPAgainAndAgain(t *testing.T) {
+	const (
+		gaps      = 17
+		gapLength = 1500 * time.Millisecond
+		period    = 3500 * time.Millisecond
+		dropsATM  = `table inet hole {
+			chain forward { type filter hook forward priority 0; ip daddr 10.255.0.10 rt ip nexthop { 10.1.0.11, 10.1.0.12 } drop; }
+		}`
+	)
+	n := start(t, banklab.Deployment{Protocol: banklab.BGP})
+	onBothRouters := func(rules string) {
+		n.Node("tor-bj").Must("nft", rules)
+		n.Node("tor-bj2").Must("nft", rules)
+	}
+	branches := watchBranches(n)
+	var lastGapsBegan time.Time
+	for gap := range gaps {
+		began := time.Now()
+		if gap == gaps-3 {
+			lastGapsBegan = began
+		}
+		onBothRouters(dropsATM)
+		time.Sleep(time.Until(began.Add(gapLength)))
+		onBothRouters("delete table inet hole")
+		time.Sleep(time.Until(began.Add(period)))
+	}
+	for _, b := range branches {
+		b.connections.Stop()
+		var failed time.Duration
+		for _, outage := range labcluster.Outages(b.connections.Attempts()) {
+			failed += outage.Length()
+			if outage.To.After(lastGapsBegan) {
+				t.Errorf("%s still fails in the last three gaps", b.name)
+			}
+		}
+		servers := b.successiveServers()
+		t.Logf("%s has failed for %v, and was served by %v; %d resets", b.name, failed.Round(100*time.Millisecond), servers,
+			b.terminals.Stop().Losses())
+		if diff := cmp.Diff([]string{"lb-bj-1", "lb-bj-2", "lb-sh-1"}, servers); diff != "" {
+			t.Errorf("the servers of %s (-want +got):\n%s", b.name, diff)
+		}
+	}
+	explanation := strings.Join(strings.Fields(n.Node("lb-sh-1").Rhid("explain", "atm")), " ")
+	if want := "Tried: lb-bj-1 (brief losses recur), lb-bj-2 (brief losses recur)."; !strings.Contains(explanation, want) {
+		t.Errorf("rhid explain lacks %q: %s", want, explanation)
 	}
 }
 
