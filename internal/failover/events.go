@@ -162,7 +162,7 @@ func (ev ProbesChanged) apply(e *Engine) {
 			e.markVIP(target.VIP)
 		}
 	}
-	e.network.TrackLines()
+	e.network.TrackLinks()
 }
 
 // ForwardingObserved carries the state of this host's tunnel and forwarding rules, which `keep_connections` uses to keep connections alive
@@ -207,7 +207,7 @@ func (ev ClusterObserved) apply(e *Engine) {
 	old := e.node.Cluster
 	current := &ev.View
 	e.node.Cluster = ev.View
-	e.network.TrackLines()
+	e.network.TrackLinks()
 	drifted := slices.ContainsFunc(current.Problems, func(p cluster.Problem) bool { return p.Code == cluster.ProblemDigest })
 	e.node.TrackSince(&e.driftSince, drifted)
 	overridesChanged := !slices.EqualFunc(old.Intents, current.Intents, override.Same)

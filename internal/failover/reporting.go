@@ -136,6 +136,7 @@ func (s *service) status(drills *drill.Runner) status.Service {
 	out.PartialLoss = s.alarms.PartialLoss
 	out.Tried = s.evidence.TriedPlaces()
 	out.NeverReached = s.evidence.NeverReached()
+	out.PathFilter = s.evidence.PathFilter()
 	out.SpotChecks = s.spotChecks.Published()
 	out.FilteredSince = s.alarms.FilteredSince
 	out.RefusedSince = s.alarms.RefusedSince

@@ -56,6 +56,8 @@ type Target struct {
 type Result struct {
 	Nodes []string // the nodes that answer through any router; sorted
 	Lost  bool     // probes go unanswered through every router
+	// Filtered means that the probes of this node's own uplink or router are Lost, although the same router has forwarded service probes.
+	Filtered bool
 	// Confirmed means that the path probes of a VIP have been lost for Settings.LossTime.
 	Confirmed bool
 	Routers   []netip.Addr // the routers through which the probes are lost, if other nodes can ping them

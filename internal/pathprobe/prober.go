@@ -378,6 +378,7 @@ func (p *Prober) recordArrival(sent probe, node string) {
 	previous := sent.path.node
 	isOwnUplink := t.Node == p.opts.Self && !t.VIP.IsValid()
 	recovered := t.result.Lost && (t.Kind == ToNode || isOwnUplink)
+	linkWasAtFault := isOwnUplink && !t.result.Filtered
 	changed := sent.path.recordAnswer(sent.sequence, node)
 	if t.Kind == ToVIP && node != anyProxy {
 		p.egress.noteAnswer(t.group, sent.path.gateway)
@@ -393,7 +394,7 @@ func (p *Prober) recordArrival(sent probe, node string) {
 		p.updateResult(t)
 	}
 	if recovered {
-		p.discardLosses(t.Kind != ToNode)
+		p.discardLosses(linkWasAtFault)
 	}
 }
 
@@ -418,7 +419,7 @@ func (p *Prober) updateResult(t *target) {
 	result := t.summarise(p.opts.Self)
 	sameRoute := result.Lost == t.result.Lost && slices.Equal(result.Nodes, t.result.Nodes) && slices.Equal(result.Routers, t.result.Routers)
 	sameDetails := result.Confirmed == t.result.Confirmed && result.Service == t.result.Service && result.Troubles == t.result.Troubles
-	if sameRoute && sameDetails && result.Flows == t.result.Flows {
+	if sameRoute && sameDetails && result.Flows == t.result.Flows && result.Filtered == t.result.Filtered {
 		return
 	}
 	routeChanged := !sameRoute && (t.result.Lost || t.result.Nodes != nil)

@@ -107,6 +107,9 @@ func (p *Prober) handleService(packet ServicePacket) (gateway Gateway, open bool
 func (p *Prober) recordServiceReply(sent probe, packet ServicePacket, isAwaited bool) {
 	t := sent.target
 	node := p.answerer(t, packet.Kind)
+	if t.Kind == ToVIP {
+		p.noteRouterForwards(t, sent.path)
+	}
 	flowChanged := sent.path.recordReply(packet, node)
 	if sent.isFresh {
 		node = p.recordFreshReply(t, sent.path, node)

@@ -41,7 +41,8 @@ type path struct {
 	probes  PortSet  // the service probe; none for the path probe
 	flows   *flowSet // of a TCP port
 
-	selfTestFlow uint16 // of the probe of this node's own uplink
+	selfTestFlow uint16   // of the probe of this node's own uplink
+	bypasses     bypasses // of the probes of this node's own uplink and router
 
 	sent, answered    uint64    // sequence numbers of the latest probes
 	firstSent, sentAt time.Time // of the first unanswered probe, and of the latest one
@@ -124,6 +125,7 @@ func (p *path) recordAnswer(sequence uint64, node string) (changed bool) {
 	p.lost = false
 	p.confirmed = false
 	p.refused = false
+	p.bypasses = bypasses{}
 	return changed
 }
 
@@ -276,6 +278,7 @@ func (t *target) summarise(self string) Result {
 		}
 	}
 	slices.Sort(result.Nodes)
+	result.Filtered = result.Lost && slices.ContainsFunc(t.paths, (*path).isFiltered)
 	if result.Lost && t.Kind == ToVIP {
 		result.Routers = t.routers()
 	}

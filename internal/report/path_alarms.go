@@ -43,6 +43,22 @@ func (s *Snapshot) pathAlarms(r *Service) []control.Alarm {
 	return append(withRepeatedOutages(r, withPartialLoss(r, alarms)), s.probeAlarms(r)...)
 }
 
+// withPathFilter keeps the warning probes-filtered raised while an outage or a move hides a known filter against path probes. Two other things
+// can look like such a filter: the last moment of an outage, and a link that loses some flows, which has an alarm of its own.
+func (s *Snapshot) withPathFilter(r *Service, alarms []control.Alarm) []control.Alarm {
+	filter := &r.PathFilter
+	if len(filter.Nodes) == 0 || s.Now.Sub(filter.Since) < timing.AlarmAfter || s.losesSomeFlows(r) {
+		return alarms
+	}
+	isRaised := func(a control.Alarm) bool { return a.Code == control.AlarmProbesFiltered && a.Service == r.Model.Name }
+	if i := slices.IndexFunc(alarms, isRaised); i >= 0 {
+		alarms[i].Since = timing.Earliest(alarms[i].Since, filter.Since)
+		return alarms
+	}
+	detail := fmt.Sprintf("a filter drops path probes: %s from %s", filter.VIP, strings.Join(filter.Nodes, ", "))
+	return append(alarms, r.Alarm(control.AlarmProbesFiltered, filter.Since, detail))
+}
+
 // drainAlarms names the drained nodes that clients still depend on.
 func drainAlarms(r *Service, now time.Time) (alarms []control.Alarm) {
 	if now.Sub(r.StillNeededSince) < timing.AlarmAfter {

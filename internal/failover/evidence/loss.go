@@ -10,6 +10,7 @@ import (
 	"rhid/internal/config/model"
 	"rhid/internal/failover/clients"
 	"rhid/internal/failover/observed"
+	"rhid/internal/failover/status"
 	"rhid/internal/failover/timing"
 	"rhid/internal/pathprobe"
 	"rhid/services"
@@ -53,6 +54,8 @@ type lossVerdict struct {
 	// admitted lists the peers whose service probes have connected to this node since this node began to announce. A peer is removed when it
 	// attributes a loss to a filter against probes.
 	admitted []string
+	// pathFilter is used only for the warning.
+	pathFilter status.PathFilter
 
 	// Each timer is the start of a condition that must last before a flag changes. It is zero while the condition is false.
 	unexplainedSince     time.Time // The loss counts as evidence, and no served client explains it.
@@ -110,11 +113,12 @@ func (j judge) judgeVIP(vip netip.Prefix) {
 //
 // A loss counts as evidence if four things hold: this node's own link works, the answers have a route back to this node, some node should
 // have a route to the VIP, and the lost probe is known to pass when the service works. The lost probe may be a path probe, or the service
-// probe of a port. The loss is confirmed once it has lasted for loss_time (2 s). The two results are named `credible` and `confirmed`.
+// probe of a port. For a service without ports, it may be an echo request that has passed a filter against path probes. The loss is
+// confirmed once it has lasted for loss_time (2 s). The two results are named `credible` and `confirmed`.
 //
 // Without this rule, a firewall against probes, or a fault of a second, would move a service whose clients are served.
 //
-// Scripts: new-firewall, short-blip.
+// Scripts: new-firewall, short-blip, access-list-before-service-without-ports.
 func (j judge) judgeLoss(vip netip.Prefix) (credible, confirmed bool) {
 	path := j.path(vip)
 	if !path.IsLost() || j.lossVerdicts[vip].foreign.isDiverted {
@@ -124,7 +128,7 @@ func (j judge) judgeLoss(vip netip.Prefix) (credible, confirmed bool) {
 	if isolated || !j.expectsRoute() {
 		return false, false
 	}
-	routeLost := path.RouteLost() && j.pathProbesPass(vip)
+	routeLost := path.RouteLost() && (path.EchoPassed || j.pathProbesPass(vip))
 	credible = routeLost || path.PortLost()
 	confirmed = (routeLost && path.RouteLossConfirmed()) || path.PortLossConfirmed()
 	return credible, confirmed

@@ -195,6 +195,7 @@ func (s *Service) Update(own *Own) Summary {
 		j.rememberFilter(vip)
 		j.rememberLockedOut(vip)
 		j.rememberAdmitted(vip)
+		j.rememberPathFilter(vip)
 	}
 
 	j.judgePartialLoss() // step 7

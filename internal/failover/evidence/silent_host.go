@@ -194,7 +194,7 @@ func (s *Service) lossConfirmedAt(peer *cluster.NodeView) bool {
 		path := s.path(vip)
 		portLost := path.PortLossConfirmed() && !s.hasSilentRouter(vip)
 		answeredPathProbes := !s.facts.Peer(peer.Name).ReachedAt.IsZero() && !s.net.OwnProbesDropped(vip)
-		routeLost := answeredPathProbes && path.RouteLossConfirmed()
+		routeLost := (answeredPathProbes || path.EchoPassed) && path.RouteLossConfirmed()
 		return (portLost || routeLost) && !s.sitePeerReaches(vip)
 	})
 }

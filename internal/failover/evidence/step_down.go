@@ -67,11 +67,12 @@ type findings struct {
 //
 // Suppose that a1 announces, and a2 reports a loss. The loss counts against the route of a1 if the path probes of a2 arrive at a1. If they
 // arrive nowhere, the loss counts if a2 is a site peer of a1, or if a1 has lost its own path probes too. Any other loss only shows that the
-// site of a2 is dark, and is ignored if the routers have no path to that site.
+// site of a2 is dark, and is ignored if the routers have no path to that site. The lost path probes of a1 do not count if a known filter
+// drops them, and the routers have lost their path to every peer: that explains the peers' losses.
 //
 // Without this rule, an active node would step down because another site is cut off, and its own site would lose the service too.
 //
-// Script: lone-node-keeps-its-site.
+// Scripts: lone-node-keeps-its-site, filtered-lone-node-keeps-its-site.
 func (j judge) mergeReports(vip netip.Prefix) (found findings) {
 	for node, report := range j.allReports(vip) {
 		if !isLoss(report) || report.SoleObserver {
@@ -103,10 +104,14 @@ func (j judge) mergeReports(vip netip.Prefix) (found findings) {
 	return found
 }
 
-// mayBeRoutedHere reports whether a node's path probes arrive at this node, or are lost on a path that may lead here.
+// mayBeRoutedHere reports whether a node's path probes arrive at this node, or are lost on a path that may lead here. See
+// mergeReports.
 func (s *Service) mayBeRoutedHere(node string, report *cluster.Path) bool {
 	if len(report.Nodes) > 0 {
 		return slices.Contains(report.Nodes, s.self())
+	}
+	if s.lossVerdicts[report.VIP].knownFilter.WholeVIP && s.net.IsCutOffFromPeers() {
+		return false
 	}
 	return s.countsAsSitePeer(node) || s.path(report.VIP).RouteLost()
 }

@@ -346,7 +346,10 @@ func peerProbed(kind pathprobe.Kind, node string, answered bool) step {
 	if answered {
 		result = pathprobe.Result{Nodes: []string{node}}
 	}
-	return func(w *world) { w.net.ApplyPeerProbe(pathprobe.Target{Kind: kind, Node: node}, result) }
+	return func(w *world) {
+		w.net.ApplyPeerProbe(pathprobe.Target{Kind: kind, Node: node}, result)
+		w.net.TrackLinks()
+	}
 }
 
 func mute(node string) step     { return peerProbed(pathprobe.ToNode, node, false) }

@@ -24,9 +24,8 @@ func (l Line) WasSilentAfter(t time.Time) bool {
 	return !l.SilentSince.IsZero() || !l.ReturnedAt.Before(t)
 }
 
-// TrackLines updates the field Lines. It must be called after each change of the peers' liveness, and after each batch of probe
-// results. Within a batch, whose order is random, a fault of this node's link would look like a silence of the other sites.
-func (n *Network) TrackLines() {
+// trackLines updates the field Lines.
+func (n *Network) trackLines() {
 	for _, site := range n.node.Config().Sites {
 		line := n.Lines[site.Name]
 		isSilent := site.Name != n.node.Model.Self.Site && n.isSiteSilent(site.Name)

@@ -36,6 +36,9 @@ type Network struct {
 	openPaths     openPaths
 	repairs       Repairs
 
+	replyingVIPs map[netip.Prefix]bool // the VIPs whose service probes get any reply
+	ownLinkDown  bool
+
 	ipv4WayOut, ipv6WayOut WayOut
 }
 
@@ -46,19 +49,25 @@ type Repairs struct{ Session, Link int }
 // earlier run of the daemon.
 func NewNetwork(node *view.Node, open ...cluster.ProbedSites) *Network {
 	n := &Network{
-		BGP:        newBGPTables(),
-		node:       node,
-		nodeProbes: map[string]NodeProbes{},
-		openPaths:  openPaths{known: map[cluster.ProbedSites]bool{}},
+		BGP:          newBGPTables(),
+		node:         node,
+		nodeProbes:   map[string]NodeProbes{},
+		replyingVIPs: map[netip.Prefix]bool{},
+		openPaths:    openPaths{known: map[cluster.ProbedSites]bool{}},
 	}
 	n.restoreOpenPaths(open)
 	return n
 }
 
-// Configure applies a reloaded configuration, and forgets the nodes that the configuration no longer has.
+// Configure applies a reloaded configuration, and forgets the nodes and VIPs that the configuration no longer has.
 func (n *Network) Configure() {
 	n.BGP.Shared = sharedRouters(n.node.Model)
 	maps.DeleteFunc(n.nodeProbes, func(name string, _ NodeProbes) bool { return !n.node.IsConfigured(name) })
+	probed := n.node.Model.ProbeSettings().VIPs
+	maps.DeleteFunc(n.replyingVIPs, func(vip netip.Prefix, _ bool) bool {
+		_, isProbed := probed[vip]
+		return !isProbed
+	})
 	maps.DeleteFunc(n.BGP.RoutesFrom, func(_ string, count int) bool { return count == 0 })
 }
 

@@ -29,6 +29,8 @@ type Path struct {
 	EverAnswered bool
 	// PassedInSite is true if another node has answered the path probes of some node of this site.
 	PassedInSite bool
+	// EchoPassed is true if the service has no ports, and its echo requests have passed since the loss of the path probes was confirmed.
+	EchoPassed bool
 	// KnownPorts are the entries of Ports that have accepted a service probe. The loss of any other port is no evidence.
 	KnownPorts pathprobe.PortSet
 	Ports      []uint16
@@ -53,6 +55,8 @@ func (p *Path) apply(result pathprobe.Result) {
 		p.EverAnswered = true
 		p.LastReached = result.Nodes
 	}
+	echoPasses := len(p.Ports) == 0 && p.Confirmed && (p.Responds() || p.Service.Returned)
+	p.EchoPassed = len(result.Nodes) == 0 && (p.EchoPassed || echoPasses)
 	p.KnownPorts = (p.KnownPorts | p.Service.Answered) &^ (pathprobe.Echo | p.Service.Proxied)
 }
 
@@ -72,6 +76,7 @@ func (p *Path) setPorts(ports []uint16) {
 	}
 	p.Ports = ports
 	p.KnownPorts = 0
+	p.EchoPassed = false
 	p.Service = pathprobe.ServiceResult{}
 	p.Raw.Service = pathprobe.ServiceResult{}
 	p.Flows = pathprobe.FlowLoss{}

@@ -82,6 +82,7 @@ func (s *Service) ApplyProbe(vip netip.Prefix, result pathprobe.Result) {
 	}
 	wasLost := path.IsLost()
 	path.apply(result)
+	s.net.recordServiceReplies(vip, result.Service)
 	if path.IsLost() && !wasLost {
 		path.LostAt = node.Now
 		// Probe at the fast rate, so that the end of the loss is noticed as quickly as a new route would be.
@@ -113,6 +114,7 @@ func (s *Service) ForgetPaths() {
 	for vip, path := range s.Paths {
 		path.EverAnswered = false
 		path.PassedInSite = false
+		path.EchoPassed = false
 		path.KnownPorts = 0
 		path.forgotten = true
 		path.apply(path.Raw)

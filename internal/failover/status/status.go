@@ -62,6 +62,8 @@ type Service struct {
 
 	// NeverReached lists the VIPs whose path probes from this node are lost, and are not known to have ever passed.
 	NeverReached []netip.Prefix
+	// PathFilter is the known filter against the path probes of the service.
+	PathFilter PathFilter
 
 	// SpotChecks is what this node has seen of the clients' traffic at the ports that no service probe tests.
 	SpotChecks []cluster.SpotCheck
@@ -277,4 +279,11 @@ type Line struct {
 	Site  string
 	Since time.Time
 	Until time.Time // when its alarm ends, unless another gap comes
+}
+
+// PathFilter describes a filter that drops the path probes of a VIP, and passes its service probes. The zero value means that none is known.
+type PathFilter struct {
+	VIP   netip.Prefix
+	Nodes []string // the nodes whose path probes it drops; sorted
+	Since time.Time
 }
