@@ -49,6 +49,9 @@ type Result struct {
 	// places, so the fault is probably on this host's side.
 	AllServersSilent bool `json:"-"`
 
+	// NoProxy is set, with a failure, when a proxy has not answered at all.
+	NoProxy bool `json:"-"`
+
 	// Servers, if set, is the servers behind a proxy.
 	Servers *ProxyServers `json:"-"`
 
@@ -178,6 +181,9 @@ type Event struct {
 	Onset       time.Time // midway between the last two probes with different results: when the target probably changed
 
 	ServersFailing bool // Still Up, but the proxy's latest checks of its servers have failed.
+	// ProgramIsGone means that the watched process has exited, or that a proxy has left `fall` probes in a row unanswered. The check may
+	// have been Down before that, for another reason.
+	ProgramIsGone bool
 }
 
 // Status is a snapshot of one check, for display.

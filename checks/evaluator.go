@@ -15,6 +15,7 @@ type evaluator struct {
 	foundIdle    bool   // that result could not rule out a hang
 	usesBackups  bool   // the last conclusive result had only backup servers
 	foundFailing bool   // the last conclusive result had servers that fail their checks
+	unanswered   int    // how many results in a row have found no proxy
 	blindReason  string // why this host cannot probe
 	detail       string // from the last result, or the last counts that had one
 
@@ -25,6 +26,8 @@ type evaluator struct {
 type reportedState struct {
 	state                                                                          State
 	degraded, full, mayHang, onBackups, serversFailing, exited, maintenance, blind bool
+
+	lacksProgram bool // see Event.ProgramIsGone
 }
 
 // criteria are the settings by which a check is evaluated.
@@ -99,6 +102,10 @@ func (e *evaluator) observe(res Result) {
 		e.foundIdle = res.MayHang
 		e.usesBackups = res.OnBackups
 		e.foundFailing = res.ServersFailing
+		e.unanswered++
+		if !res.NoProxy {
+			e.unanswered = 0
+		}
 		c := Counts{Fail: 1}
 		if res.OK {
 			c = Counts{OK: 1, Latency: res.Took}
@@ -162,6 +169,9 @@ func (e *evaluator) decide() {
 	e.onBackups = e.state == Up && e.usesBackups
 	e.serversFailing = e.state == Up && e.foundFailing
 	e.exited = e.state == Up && e.programIsGone
+	isUnanswered := e.unanswered >= max(1, e.criteria.fall)
+	isRising := e.lacksProgram && e.base.streak() > 0 // A program's return is reported with the check's.
+	e.lacksProgram = e.programIsGone || (e.state == Down && (isUnanswered || isRising))
 }
 
 // needsFastInterval reports whether fast_interval applies: the state is Unknown, or results contradict it. It never

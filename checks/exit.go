@@ -39,7 +39,11 @@ func (w *exitWatch) release() {
 
 // probesQuickly reports whether a check is still up although its process has just exited.
 func (e *entry) probesQuickly(now time.Time) bool {
-	return !e.exit.exitedAt.IsZero() && now.Sub(e.exit.exitedAt) < quickProbingTime && e.judge.state == Up
+	return e.exit.isRecent(now) && e.judge.state == Up
+}
+
+func (w *exitWatch) isRecent(now time.Time) bool {
+	return !w.exitedAt.IsZero() && now.Sub(w.exitedAt) < quickProbingTime
 }
 
 // noteExit records what a probe's result says about the watched process, and reports whether that has changed.
@@ -48,7 +52,7 @@ func (e *entry) noteExit(res Result, now time.Time) (changed bool) {
 	switch {
 	case res.OK || res.PID != 0:
 		e.judge.programIsGone = false
-	case e.probesQuickly(now) && !res.Blind && res.Cause != CauseTimeout:
+	case e.exit.isRecent(now) && !res.Blind && res.Cause != CauseTimeout:
 		e.judge.programIsGone = true
 	}
 	return e.judge.programIsGone != wasGone

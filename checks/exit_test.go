@@ -134,3 +134,24 @@ func TestExitThatNoProbeConfirmsIsNotReported(t *testing.T) {
 		})
 	}
 }
+
+// A check that is down for another reason still follows whether its proxy answers.
+func TestProxyThatHangsIsReportedWhileTheCheckIsDown(t *testing.T) {
+	silent := Result{Cause: CauseTimeout, NoProxy: true}
+	lacksServers := Result{Cause: CauseAnswer, Confirmed: true}
+	e := newEvaluator(&Spec{Timing: Timing{Rise: 2, Fall: 2}})
+	for i, step := range []struct {
+		result Result
+		state  State
+		isGone bool
+	}{
+		{lacksServers, Down, false}, {silent, Down, false}, {lacksServers, Down, false},
+		{silent, Down, false}, {silent, Down, true}, {lacksServers, Down, false},
+		{silent, Down, false}, {silent, Down, true}, {Result{OK: true}, Down, true}, {Result{OK: true}, Up, false},
+	} {
+		e.observe(step.result)
+		if e.state != step.state || e.lacksProgram != step.isGone {
+			t.Errorf("step %d: the check is %v, and its program is gone: %v; want %+v", i, e.state, e.lacksProgram, step)
+		}
+	}
+}

@@ -171,6 +171,7 @@ func inverted(res Result) Result {
 	res.PID = 0
 	res.OnBackups = false
 	res.ServersFailing = false
+	res.NoProxy = false
 	res.Servers = nil
 	switch {
 	case res.OK:

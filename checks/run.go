@@ -257,7 +257,7 @@ func (r *Runner) report(e *entry, at time.Time) {
 	e.event = &Event{
 		ID: e.spec.ID, State: is.state, Degraded: is.degraded, Full: is.full, MayHang: is.mayHang, Maintenance: is.maintenance, Blind: is.blind,
 		OnBackups: is.onBackups, Exited: is.exited, At: at, Why: e.judge.why(), Result: last, LastGood: e.lastGood, Onset: e.onset,
-		ServersFailing: is.serversFailing,
+		ServersFailing: is.serversFailing, ProgramIsGone: is.lacksProgram,
 	}
 	async.Signal(r.wakeUp)
 	was.serversFailing = is.serversFailing

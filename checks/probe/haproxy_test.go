@@ -30,11 +30,11 @@ func TestReadHAProxyStats(t *testing.T) {
 	}
 	want := &haproxyBackend{
 		frontend: haproxyFrontend{status: "OPEN", sessions: 3},
-		sum:      haproxyRow{"BACKEND", "UP", 1, 10, 40, 2, 1, true, haproxyCounters{50, 48, 14, 8}, false, false, false, false, ""},
+		sum:      haproxyRow{"BACKEND", "UP", 1, 10, 40, 2, 1, true, haproxyCounters{50, 48, 14, 8}, false, false, false, false, false, ""},
 		servers: []haproxyRow{
-			{"a", "UP", 1, 10, 10, 0, 1, true, haproxyCounters{40, 40, 6, 0}, false, false, false, false, ""},
-			{"b", "DOWN 1/2", 1, 30, 30, 0, 0, true, haproxyCounters{10, 0, 0, 8}, false, false, false, false, ""},
-			{"c", "no check", 0, 5, 5, 0, 0, true, haproxyCounters{}, false, false, false, false, ""},
+			{"a", "UP", 1, 10, 10, 0, 1, true, haproxyCounters{40, 40, 6, 0}, false, false, false, false, false, ""},
+			{"b", "DOWN 1/2", 1, 30, 30, 0, 0, true, haproxyCounters{10, 0, 0, 8}, false, false, false, false, false, ""},
+			{"c", "no check", 0, 5, 5, 0, 0, true, haproxyCounters{}, false, false, false, false, false, ""},
 		},
 	}
 	if d := cmp.Diff(want, app, cmp.AllowUnexported(haproxyBackend{}, haproxyFrontend{}, haproxyRow{}, haproxyCounters{})); d != "" {

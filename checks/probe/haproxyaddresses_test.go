@@ -31,3 +31,30 @@ func FuzzHAProxyAddresses(f *testing.F) {
 		}
 	})
 }
+
+const namesState = `1
+# be_name srv_name srv_admin_state srv_check_status srv_fqdn srvrecord
+atm lost 32 6 one.example -
+atm retired 33 6 two.example -
+atm slot 32 1 - _atm._tcp.example
+`
+
+func TestHAProxyNames(t *testing.T) {
+	want := map[string]haproxyName{
+		"lost":    {name: "one.example", wasChecked: true},
+		"retired": {name: "two.example", wasChecked: true, isRetired: true},
+		"slot":    {name: "_atm._tcp.example"},
+	}
+	if diff := cmp.Diff(want, parseHAProxyNames([]byte(namesState)), cmp.AllowUnexported(haproxyName{})); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
+	}
+}
+
+func FuzzHAProxyNames(f *testing.F) {
+	f.Add([]byte(namesState))
+	f.Fuzz(func(t *testing.T, answer []byte) {
+		if details, found := parseHAProxyNames(answer)[""]; found {
+			t.Errorf("a server without a name: %+v", details)
+		}
+	})
+}

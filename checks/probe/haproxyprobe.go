@@ -35,8 +35,8 @@ type haproxyOptions struct {
 	MinServers int `yaml:"min_servers" min:"0" max:"4096"`
 
 	// The servers that are up must have at least this percentage of the weight. Backups do not count, nor do the spare slots of a
-	// `server-template`, which have no address from DNS, or have `check` and are `disabled` in HAProxy's file. By default weights do not
-	// matter.
+	// `server-template`, for which DNS has no further address, or which have `check` and are `disabled` in HAProxy's file. A server
+	// whose name has stopped resolving counts as down. By default weights do not matter.
 	MinWeight int `yaml:"min_weight" min:"0" max:"100"`
 
 	// The check fails with more concurrent sessions than this. By default there is no limit. Take care, because the load follows a
@@ -102,6 +102,7 @@ type haproxyProbe struct {
 	failing bool             // the last probe failed
 	queue   haproxyQueue
 	roster  haproxyRoster
+	names   haproxyNames
 }
 
 type haproxyReading struct {
@@ -153,8 +154,11 @@ func (p *haproxyProbe) evaluate(ctx context.Context) checks.Result {
 		b, row, f = p.read(ctx) // during a reload, the stopping process may have answered
 	}
 	if f != nil {
-		return p.excuseWithoutFiles(f)
+		res := p.excuseWithoutFiles(f)
+		res.NoProxy = res.Cause == checks.CauseRefused || res.Cause == checks.CauseTimeout || res.Cause == checks.CauseNetwork
+		return res
 	}
+	p.names.markUnresolved(ctx, p.haproxyReader, b, time.Now())
 	servers := p.roster.update(b, p.haproxyReader.Backend, p.haproxyReader.Server, time.Now())
 	res := p.judge(ctx, b, row)
 	res.Servers = servers
@@ -249,15 +253,16 @@ func (p *haproxyProbe) missingServers(b *haproxyBackend, row *haproxyRow) (wrong
 	}
 	if !row.up() {
 		wrong = append(wrong, fmt.Sprintf("HAProxy says that the %s is %s%s", what, cmp.Or(row.status, "without a status"), idle))
+		idle = "" // It is said once.
 	}
 	if p.WatchServers && len(b.servers) == 0 {
 		wrong = append(wrong, "the backend has no servers")
 	}
 	if up < p.MinServers {
-		wrong = append(wrong, fmt.Sprintf("%d of %d active servers are up, min_servers is %d", up, all, p.MinServers))
+		wrong = append(wrong, fmt.Sprintf("%d of %d active servers are up, min_servers is %d%s", up, all, p.MinServers, idle))
 	}
 	if weight < p.MinWeight {
-		wrong = append(wrong, fmt.Sprintf("%d %% of the active servers' weight is up, min_weight is %d %%", weight, p.MinWeight))
+		wrong = append(wrong, fmt.Sprintf("%d %% of the active servers' weight is up, min_weight is %d %%%s", weight, p.MinWeight, idle))
 	}
 	return wrong
 }

@@ -19,7 +19,7 @@ func (r *haproxyRoster) update(b *haproxyBackend, backend, only string, now time
 	r.scratch = r.scratch[:0]
 	for i := range b.servers {
 		row := &b.servers[i]
-		if row.status == "MAINT (resolution)" || (only != "" && row.name != only) {
+		if (row.status == haproxyNoAddress && row.spare) || (only != "" && row.name != only) {
 			continue
 		}
 		server := row.asServer(backend)

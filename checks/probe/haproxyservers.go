@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"iter"
 	"maps"
 	"net/netip"
 	"slices"
@@ -49,7 +50,8 @@ func HAProxyServers(ctx context.Context, socket string) ([]checks.ProxyServer, e
 			server := row.asServer(backend)
 			server.Address = addresses[[2]string{backend, row.name}]
 			server.Sessions = int(row.sessions) //nolint:gosec // the parser limits it to 63 bits
-			if !row.spare || server.Address != "" {
+			// Only a health check knows whether a server without an address from DNS is down, or a spare slot.
+			if row.status != haproxyNoAddress && (!row.spare || server.Address != "") {
 				all = append(all, server)
 			}
 		}
@@ -64,17 +66,26 @@ func (r *haproxyReader) readAddresses(ctx context.Context) map[[2]string]string 
 	return parseHAProxyAddresses(readAllStats(s, s.in))
 }
 
-// parseHAProxyAddresses reads the answer to "show servers state" (HAProxy management guide, 9.3).
+// haproxyServerStates yields each server of an answer to "show servers state" (HAProxy management guide, 9.3), as a function that
+// returns the value of a column.
+func haproxyServerStates(answer []byte) iter.Seq[func(column string) string] {
+	return func(yield func(func(string) string) bool) {
+		var columns []string
+		for lines := bufio.NewScanner(bytes.NewReader(answer)); lines.Scan(); {
+			fields := strings.Fields(lines.Text())
+			if len(fields) > 0 && fields[0] == "#" {
+				columns = fields[1:]
+			} else if !yield(func(name string) string { return haproxyColumn(fields, columns, name) }) {
+				return
+			}
+		}
+	}
+}
+
+// parseHAProxyAddresses reads the addresses from the answer to "show servers state".
 func parseHAProxyAddresses(answer []byte) map[[2]string]string {
 	addresses := map[[2]string]string{}
-	var columns []string
-	for lines := bufio.NewScanner(bytes.NewReader(answer)); lines.Scan(); {
-		fields := strings.Fields(lines.Text())
-		if len(fields) > 0 && fields[0] == "#" {
-			columns = fields[1:]
-			continue
-		}
-		get := func(name string) string { return haproxyColumn(fields, columns, name) }
+	for get := range haproxyServerStates(answer) {
 		address, err := netip.ParseAddr(get("srv_addr"))
 		if err != nil || address.IsUnspecified() {
 			continue
@@ -91,6 +102,9 @@ func parseHAProxyAddresses(answer []byte) map[[2]string]string {
 func (r *haproxyRow) asServer(backend string) checks.ProxyServer {
 	server := checks.ProxyServer{Backend: backend, Name: r.name, Backup: r.active == 0}
 	switch {
+	case r.unresolved:
+		server.State = checks.ServerDown
+		server.Why = "DNS no longer resolves its name"
 	case strings.HasPrefix(r.status, "MAINT"):
 		server.State = checks.ServerMaintenance
 	case r.unchecked:

@@ -36,6 +36,8 @@ type haproxyRow struct {
 	silent    bool // Its latest health check got no answer to its SYN.
 	spare     bool // a slot that holds no server, as of a server-template
 
+	unresolved bool // a server that has lost its address because its name no longer resolves; see haproxyNames
+
 	checkStatus string // the result of its latest health check
 }
 
@@ -262,7 +264,7 @@ func newHAProxyRow(rec []string, columns []string) (row haproxyRow, err error) {
 	row.silent = strings.HasSuffix(row.checkStatus, "L4TOUT")
 	// A slot waits for an address from DNS, or has been disabled from the start, so that it has never gone down.
 	// The address itself is not shown at the level "user".
-	row.spare = row.status == "MAINT (resolution)" || (row.status == "MAINT" && get("chkdown") == "0")
+	row.spare = row.status == haproxyNoAddress || (row.status == "MAINT" && get("chkdown") == "0")
 	// An empty field is 0: HAProxy omits values that do not apply to a row.
 	number := func(col string) uint64 {
 		text := get(col)
@@ -395,13 +397,15 @@ func (b *haproxyBackend) areAllSilent() bool {
 	return slices.ContainsFunc(checked, isActive) && slices.ContainsFunc(checked, isBackup) && !slices.ContainsFunc(checked, answers)
 }
 
-// describeIdle names the active servers that take no clients although they have not failed, as in
+// describeIdle names the active servers that take no clients although they have not failed a check, as in
 // " (active servers: 2 in maintenance)". It returns "" if there are none.
 func (b *haproxyBackend) describeIdle() string {
 	counts := map[string]int{}
 	for i := range b.servers {
 		switch s := &b.servers[i]; {
 		case s.active == 0:
+		case s.unresolved:
+			counts["with a name that DNS no longer resolves"]++
 		case s.spare:
 			counts["disabled or without an address"]++
 		case strings.HasPrefix(s.status, "MAINT"):
