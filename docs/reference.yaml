@@ -938,8 +938,9 @@ checks:
     # is "up" even for a backend without servers.
     min_servers: 1
     # The servers that are up must have at least this percentage of the weight. Backups do not count, nor do the
-    # spare slots of a `server-template`, which have no address from DNS, or have `check` and are `disabled` in
-    # HAProxy's file. By default weights do not matter.
+    # spare slots of a `server-template`, for which DNS has no further address, or which have `check` and are
+    # `disabled` in HAProxy's file. A server whose name has stopped resolving counts as down. By default weights do
+    # not matter.
     min_weight: 50
     # The check fails with more concurrent sessions than this. By default there is no limit. Take care, because the
     # load follows a service that moves.
@@ -1593,8 +1594,9 @@ services:
       # and routers that weight their routes (docs/how-to/groups.md). With 0, there are no steps.
       ramp: 0s
     # This decides what happens when the health check fails on every node. `withdraw` removes the route. `keep`
-    # leaves the last route in place, in case the check is wrong. `announce` also lets a failed node start to
-    # announce if no node does. (withdraw, keep, announce; default withdraw)
+    # leaves the last route in place, in case the check is wrong. That route moves only if its node's proxy exits or
+    # hangs, to a node whose proxy runs. `announce` also lets a failed node start to announce if no node does.
+    # (withdraw, keep, announce; default withdraw)
     all_down: withdraw
     # This keeps a node that fails again and again on standby, so that clients are not moved back and forth.
     damping:

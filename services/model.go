@@ -71,6 +71,11 @@ type State struct {
 	// With one election in each site, it lasts through the hold-down that follows.
 	OnBackups bool `json:"on_backups,omitempty"`
 
+	// LacksProxy and OffersProxy are set only while the node is Out. A node of release 0.10.0 sets neither, so the last route neither
+	// leaves such a node for lack of a proxy, nor goes to it.
+	LacksProxy  bool `json:"lacks_proxy,omitempty"`  // its proxy has exited, or no longer answers
+	OffersProxy bool `json:"offers_proxy,omitempty"` // its proxy runs, and only its health checks keep it from announcing
+
 	Tentative     bool   `json:"tentative,omitempty"`       // elected, but at a worse rank while a silent node may still serve
 	FailedPartly  bool   `json:"failed_partly,omitempty"`   // it has stepped down, but some of its VIPs worked
 	Takeover      uint32 `json:"takeover,omitempty"`        // the level of its takeover attributes; 0 without them
@@ -91,6 +96,11 @@ type State struct {
 	Witness   Witness `json:"-"` // the routers' evidence about its route
 	Overdue   bool    `json:"-"` // elected, but did not advertise within handover_timeout
 	Waited    bool    `json:"-"` // Self only: it has been in Hold for drain_time
+}
+
+// FailsChecks reports whether the node is Out because of the service's own health checks.
+func (s *State) FailsChecks() bool {
+	return s.Fitness == Out && (s.Code == CodeCheckDown || s.Code == CodePoolDown)
 }
 
 // View is the locally known state of one node.

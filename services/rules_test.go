@@ -10,7 +10,7 @@ import (
 //
 // Then comes its own state: + announces and has converged, = is exported, ~ is not exported yet, * is active only
 // because it started first, c has had no session yet, & has just started, $ announces as a last resort, : has rank
-// 1, @ resumes, y is settling. A digit is its term.
+// 1, @ resumes, y is settling, p offers its proxy, n has no proxy. A digit is its term.
 //
 // Last come its peers' observations: ! heartbeat lost, ? routers have its route, x routers lost its route, % its
 // route is in doubt, ^ overdue.
@@ -43,6 +43,10 @@ func parseView(text string) View {
 			st.Resumes = true
 		case '$':
 			st.Keeps = true
+		case 'p':
+			st.OffersProxy = true
+		case 'n':
+			st.LacksProxy = true
 		case 'y':
 			st.Settling = true
 		case 'c':

@@ -65,7 +65,11 @@ type Tracker struct {
 	resumable    bool      // hold-down was ended by EndHoldDown, so ResumeHoldDown can undo that
 	failed       bool      // it has failed at least once since start-up
 	damping
-	excusable *damping // the state before the penalty for the present failure
+
+	// An incident lasts from a fault until the node is free of all faults, and adds one penalty.
+	isCounted bool     // The present incident has had its penalty, even if that was taken back.
+	excusable *damping // the state before that penalty
+	lingers   bool     // A fault that the tracker does not see prolongs the incident.
 }
 
 type damping struct {
@@ -107,8 +111,21 @@ func (t *Tracker) Routed(why Reason, now time.Time) {
 	t.recordTransition(was, now.Sub(t.penaltyAt) >= sessionRetryWindow, now)
 }
 
-// ExcuseRouterLoss takes back the penalty for the present failure, such as the loss of its routers, because every node has it.
-func (t *Tracker) ExcuseRouterLoss() {
+// Prolong says whether the node has a fault that neither Observe nor Routed records. While it has, the present incident goes on.
+func (t *Tracker) Prolong(hasOtherFault bool) {
+	t.lingers = hasOtherFault
+	t.endIncidentIfRecovered()
+}
+
+func (t *Tracker) endIncidentIfRecovered() {
+	if t.eligible() && t.health == HealthUp && !t.lingers {
+		t.isCounted = false
+		t.excusable = nil
+	}
+}
+
+// ExcuseIncident takes back the penalty for the present incident, such as the loss of the routers, because every node has it.
+func (t *Tracker) ExcuseIncident() {
 	if t.excusable != nil {
 		t.damping = *t.excusable
 		t.excusable = nil
@@ -124,11 +141,10 @@ func (t *Tracker) recordTransition(wasEligible, penalise bool, now time.Time) {
 		if !wasEligible {
 			t.RestartHoldDown(now)
 		}
-		t.excusable = nil
+		t.endIncidentIfRecovered()
 		return
 	}
 	if wasEligible && penalise {
-		t.excusable = new(t.damping)
 		t.Penalise(now)
 	}
 	if wasEligible || t.health == HealthDown {
@@ -223,12 +239,14 @@ func (t *Tracker) State(now time.Time) (State, time.Time) {
 }
 
 // Penalise counts a fault that makes other nodes preferable, such as a failed link, towards flap damping.
-// Observe and Routed count their own.
+// Observe and Routed count their own. Only the first fault of an incident counts.
 func (t *Tracker) Penalise(now time.Time) {
 	d := t.rules.Damping
-	if d.Penalty <= 0 {
+	if d.Penalty <= 0 || t.isCounted {
 		return
 	}
+	t.isCounted = true
+	t.excusable = new(t.damping)
 	t.penalty = t.decayedPenalty(now) + float64(d.Penalty)
 	t.penaltyAt = now
 	t.damped = t.damped || t.penalty >= float64(d.Suppress)

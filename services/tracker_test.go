@@ -319,12 +319,38 @@ func TestExcusedRouterLossIsNoFlap(t *testing.T) {
 			now = now.Add(10 * time.Second)
 			tracker.Routed(Reason{Code: CodeNoRouter}, now)
 			if excused {
-				tracker.ExcuseRouterLoss()
+				tracker.ExcuseIncident()
 			}
 			tracker.Routed(Reason{}, now)
 		}
 		if state, _ := tracker.State(now); state.Code != want {
 			t.Errorf("excused: %v: got %s, want %s", excused, state.Code, want)
+		}
+	}
+}
+
+// A node is on its backup servers, loses those too, and is on them again before its own return. That happens twice.
+func TestIncidentCountsOnce(t *testing.T) {
+	for isShared, want := range map[bool][]Code{false: {CodeFailback, CodeDamped}, true: {CodeFailback, CodeFailback}} {
+		now := time.Unix(1e9, 0)
+		tracker := NewTracker(Rules{Delay: time.Minute, Damping: Damping{Penalty: 1000, Suppress: 1500, Reuse: 750, HalfLife: time.Hour}})
+		tracker.Observe(HealthUp, Reason{}, now)
+		var got []Code
+		for range want {
+			tracker.Penalise(now)
+			tracker.Prolong(true)
+			tracker.Observe(HealthDown, Reason{}, now)
+			if isShared {
+				tracker.ExcuseIncident()
+			}
+			tracker.Observe(HealthUp, Reason{}, now)
+			tracker.Penalise(now)
+			tracker.Prolong(false)
+			state, _ := tracker.State(now)
+			got = append(got, state.Code)
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("shared by all nodes: %v: got %v, want %v", isShared, got, want)
 		}
 	}
 }

@@ -193,7 +193,11 @@ func (d *decider) decideAllDown(s Service, group []Candidate, self Candidate, ou
 	last := d.in.lastResort(&s, group)
 	peerIsLast := last != "" && last != self.Node
 	rateLimited := d.in.Budget >= 0 && !local // max_withdrawals applies
+	relief := findRelief(self, last, out.Candidates)
 	switch {
+	case s.KeepDown && relief != "":
+		out.Verdict = Withdraw
+		out.Reason = self.Reason.and("no node can serve, and " + relief + " keeps announcing because its proxy runs")
 	case s.KeepDown && last == self.Node:
 		out.Verdict = Announce
 		out.Degraded = true
@@ -219,12 +223,44 @@ func (d *decider) decideAllDown(s Service, group []Candidate, self Candidate, ou
 	}
 }
 
+// findRelief returns the node whose route lets a node without a proxy withdraw, or "". No connection is left to wait for, so the route
+// need not have converged. It is that of last, the last resort of the same election. If that is self, it may be another site's.
+func findRelief(self Candidate, last string, all []Candidate) string {
+	if !self.state.LacksProxy {
+		return ""
+	}
+	for _, c := range all {
+		isRelief := c.Node == last || (last == self.Node && c.Site != self.Site)
+		if isRelief && c.Alive && c.state.OffersProxy && c.state.Keeps && c.state.Exported {
+			return c.Node
+		}
+	}
+	return ""
+}
+
 // announcesAsLastResort reports whether c has a converged route for a service that is down everywhere.
 func announcesAsLastResort(c Candidate) bool { return c.state.Keeps && c.state.Converged }
 
-// lastResort returns the node that announces a service that is down everywhere, or "". With all_down announce,
-// the first node whose checks have failed starts to, if all others have reported that they cannot serve either.
+// lastResort returns the node that announces a service that is down everywhere, or "". With all_down keep, a node whose proxy
+// runs replaces one without a proxy: preferably one that announces already, and otherwise the first in the takeover order.
 func (in Inputs) lastResort(s *Service, group []Candidate) string {
+	node := in.defaultLastResort(s, group)
+	if node == "" || !s.KeepDown || !group[candidateIndex(group, node)].state.LacksProxy {
+		return node
+	}
+	withProxy := slices.DeleteFunc(slices.Clone(group), func(c Candidate) bool {
+		return !c.Alive || !c.state.OffersProxy || c.drained || in.barredByQuorum(s, &c)
+	})
+	if len(withProxy) == 0 {
+		return node
+	}
+	first := slices.MinFunc(withProxy, func(a, b Candidate) int { return cmp.Compare(a.Place, b.Place) })
+	return cmp.Or(lastResortNode(withProxy, true), first.Node)
+}
+
+// defaultLastResort returns the last active node, or "". With all_down announce, the first node whose checks have failed
+// starts to announce, if all others have reported that they cannot serve either.
+func (in Inputs) defaultLastResort(s *Service, group []Candidate) string {
 	if node := lastResortNode(group, s.KeepDown); node != "" || !s.Always {
 		return node
 	}

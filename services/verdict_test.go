@@ -32,6 +32,30 @@ func TestLastResort(t *testing.T) {
 	}
 }
 
+// A node that says neither p nor n has no router, or runs release 0.10.0.
+func TestLastRouteGoesToAProxyThatRuns(t *testing.T) {
+	const announces, holds, withdraws = "[] announce kept-down", "[] hold kept-down", "[] withdraw pool-down"
+	for _, tt := range []rule{
+		{"the first such node takes it", "a1=d+$n a2=dp b1=dp", "a2", with(keep), announces},
+		{"a later one does not", "a1=d+$n a2=dp b1=dp", "b1", with(keep), withdraws},
+		{"the old node waits for the export", "a1=d+$n a2=d~$p", "a1", with(keep), holds},
+		{"but not for convergence", "a1=d+n a2=d=$p", "a1", with(keep), withdraws},
+		{"a node that has begun goes on", "a1=d+n a2=dp b1=d~$p", "b1", with(keep), announces},
+		{"it does not return", "a1=dp a2=d+$p", "a1", with(keep), withdraws},
+		{"it stays if no proxy runs", "a1=d+$n a2=dn", "a1", with(keep), announces},
+		{"a node that offers nothing is passed over", "a1=d+$n a2=d b1=dp", "b1", with(keep), announces},
+		{"so is a drained one", "a1=d+$n a2=dp b1=dp", "b1", with(keep, withOverrides("drain a2")), announces},
+		{"so is a dead one", "a1=d+$n a2=dp! b1=dp", "b1", with(keep), announces},
+		{"it does not leave the last release", "a1=d+$ a2=dp", "a2", with(keep), withdraws},
+		{"nor go there", "a1=d+$n a2=d", "a1", with(keep), announces},
+		{"a site without a proxy leaves it to another", "a1=d+$n a2=dn b1=d+$p", "a1", with(keep, perSite), withdraws},
+		{"but prefers its own", "a1=d+$n a2=dp b1=d+$p", "a1", with(keep, perSite), holds},
+		{"it needs all_down keep", "a1=d+n a2=dp", "a2", nil, withdraws},
+	} {
+		t.Run(tt.name, tt.run)
+	}
+}
+
 func TestServicesShareTheWithdrawalBudget(t *testing.T) {
 	for nodes, want := range map[string][]string{
 		"a1=d+ a2=d":  {"[] withdraw pool-down", "[] announce brake"},

@@ -658,7 +658,8 @@ type Service struct {
 	Failback Failback `yaml:"failback"`
 
 	// This decides what happens when the health check fails on every node. `withdraw` removes the route. `keep` leaves the last
-	// route in place, in case the check is wrong. `announce` also lets a failed node start to announce if no node does.
+	// route in place, in case the check is wrong. That route moves only if its node's proxy exits or hangs, to a node whose proxy runs.
+	// `announce` also lets a failed node start to announce if no node does.
 	AllDown string `yaml:"all_down" default:"withdraw" enum:"withdraw,keep,announce"`
 
 	// This keeps a node that fails again and again on standby, so that clients are not moved back and forth.

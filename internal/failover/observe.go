@@ -147,6 +147,7 @@ func (s *service) updateFitness(network evidence.Summary, shared *surroundings) 
 		InDrill:           shared.drills.Affects(s.view.Name),
 		Victim:            shared.drills.IsVictim(s.view.Name),
 	}
+	in.LacksActiveServers = s.health.OnBackups() || s.servers.areLost
 	if s.contact.stall.routerIsLost && in.Export.NoRouter.Code == "" {
 		in.Export.NoRouter = services.Reason{Code: services.CodeNoRouter, Evidence: s.contact.stall.why}
 	}
@@ -157,6 +158,7 @@ func (s *service) updateFitness(network evidence.Summary, shared *surroundings) 
 	s.withholdFitness(&state)
 	s.returnBehindSuccessor(state.Fitness)
 	s.doubtServers(&state)
+	s.describeProxy(&state, &in)
 	state.Depends = services.Dependency(s.health.Outcome.Blame)
 	state.Penalty = s.health.Penalty
 	state.OnBackups = backups.Code != "" || (in.SiteHasLeft && state.Fitness == services.Trial)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"rhid/cluster"
+	"rhid/internal/failover/fitness"
 	"rhid/internal/failover/timing"
 	"rhid/services"
 )
@@ -18,6 +19,12 @@ type proxyExit struct {
 	why        string    // why this node has no proxy; empty if it has one
 	since      time.Time // when it lost its proxy; zero if it has one
 	returnedAt time.Time // when the health check stopped reporting that exit
+}
+
+// proxyPresence says whether the service's proxy runs. Unlike proxyExit, it covers a proxy that hangs, and a service that is down anyway.
+type proxyPresence struct {
+	isMissing  bool
+	returnedAt time.Time // when isMissing last ended
 }
 
 // exitedProxy decides how long a node whose proxy has exited is only a last resort.
@@ -56,4 +63,27 @@ func (s *service) leavesClientsToPeer() bool {
 		state := peer.Service(s.view.Name)
 		return peer.Liveness == cluster.Alive && state.IsExported() && state.Fitness > services.Stuck
 	})
+}
+
+// describeProxy decides which of the failed nodes may keep the last route of a service with `all_down: keep`.
+//
+// A node whose proxy has exited or hangs gives that route to a node whose proxy runs, if that node has a router and no other fault than its
+// health checks. The route stays there when the first proxy returns. A proxy that has returned counts after Rejoin (3 s), so that proxies
+// which restart together move nothing. The election makes the choice, from the two fields that are set here.
+//
+// Without this rule, a dead proxy would keep the clients of a working backend, because the health check of another backend fails everywhere.
+//
+// Script: last-route-leaves-dead-proxy.
+func (s *service) describeProxy(state *services.State, in *fitness.Input) {
+	node := s.view.Node
+	isReachable := in.Export.NoRouter.Code == "" && in.SteppedDown == "" && in.NoListener.Code == "" && !in.Blocked
+	mayTakeOver := node.Settled() && !node.Rejected() && !node.Stopping && !in.Listens
+	lacksProxy := s.health.LacksProxy()
+	if s.proxyPresence.isMissing && !lacksProxy {
+		s.proxyPresence.returnedAt = s.view.Now
+	}
+	s.proxyPresence.isMissing = lacksProxy
+	state.LacksProxy = state.Fitness == services.Out && lacksProxy
+	state.OffersProxy = state.FailsChecks() && !lacksProxy && isReachable && mayTakeOver &&
+		!s.view.Within(s.proxyPresence.returnedAt, timing.Rejoin)
 }

@@ -29,6 +29,8 @@ type proxyServers struct {
 	areLostWithRouters bool      // The health check finds no server, and the LAN's routers are suspected.
 	routersReturnedAt  time.Time // when areLostWithRouters last ended
 
+	lastActive []string // the live peers of this election that announce, or did so last; empty if this node did
+
 	onBackupsSince time.Time // since when only backup servers are up; zero otherwise
 	yields         bool      // only backup servers have been up for so long that other nodes are preferred
 	// awaitsFailback applies with `scope: site`. It is true from when this site has left its clients to another site, for lack of active
@@ -111,14 +113,17 @@ func (s *service) suspectsRouters() bool {
 
 // doubtServers decides whether a standby may take over while the last servers of its proxy fail their checks.
 //
-// From the first failed check until the failure counts, the standby is Out if no fit node announces in its election. Otherwise it is Trial,
-// which raises no alarm. No hold-down follows if the servers pass their next check. If the proxy had marked them down, the doubt lasts for
-// StandbyServerSpread (1.3 s) after their return, in which the proxy of a live announcer finds them too.
+// From the first failed check until the failure counts, the standby is Trial, which raises no alarm. So it replaces a node that has died,
+// stopped, been drained, or lost its proxy or its routers: the servers may only be slow. It is Out if the active node may have failed for
+// the same servers. While no fit node announces, it is also Out if its proxy has marked the servers down, or its LAN's routers have failed.
+// No hold-down follows if the servers pass their next check. If the proxy had marked them down, the doubt lasts for StandbyServerSpread
+// (1.3 s) after their return, in which the proxy of a live announcer finds them too.
 //
 // Without this rule, a site's dead servers would take the service from a1 to a2, whose proxy is still counting, and only then to b1.
 //
-// Scripts: standbys-notice-servers-late, standby-notices-return-first.
+// Scripts: standbys-notice-servers-late, standby-notices-return-first, proxy-exits-beside-busy-servers.
 func (s *service) doubtServers(state *services.State) {
+	s.trackLastActive()
 	haveJustReturned := s.standsByLivePeer() && s.view.Within(s.servers.returnedAt, timing.StandbyServerSpread)
 	if s.act.Announcing() || !(s.health.ServersFailing() || s.servers.areLost || haveJustReturned) {
 		return
@@ -127,11 +132,41 @@ func (s *service) doubtServers(state *services.State) {
 	isFit := func(peer *cluster.NodeView) bool {
 		return peer.Liveness == cluster.Alive && s.view.SameScope(peer) && peer.Service(s.view.Name).Fitness >= services.Trial
 	}
-	if slices.ContainsFunc(s.view.Announcers(), isFit) {
-		state.Impair(services.Reason{Code: services.CodeDegraded, Evidence: why})
-	} else {
+	wouldServeNobody := (s.servers.areLost || s.suspectsRouters()) && !slices.ContainsFunc(s.view.Announcers(), isFit)
+	if wouldServeNobody || s.replacesNodeWithoutServers() {
 		state.Limit(services.Out, services.Reason{Code: services.CodeCheckDown, Evidence: why})
+	} else {
+		state.Impair(services.Reason{Code: services.CodeDegraded, Evidence: why})
 	}
+}
+
+// trackLastActive remembers the nodes that a standby would replace, because a node that fails may withdraw in the same moment.
+func (s *service) trackLastActive() {
+	var active []string
+	for _, peer := range s.view.Announcers() {
+		if peer.Liveness == cluster.Alive && s.view.SameScope(peer) {
+			active = append(active, peer.Name)
+		}
+	}
+	if s.act.Announcing() {
+		s.servers.lastActive = nil
+	} else if active != nil {
+		s.servers.lastActive = active
+	}
+}
+
+// replacesNodeWithoutServers reports whether each of the last active nodes is alive, and fails its health checks although its proxy runs.
+func (s *service) replacesNodeWithoutServers() bool {
+	for _, name := range s.servers.lastActive {
+		peer := s.view.Node.Peer(name)
+		if peer == nil || peer.Liveness != cluster.Alive {
+			return false
+		}
+		if state := peer.Service(s.view.Name); !state.FailsChecks() || state.LacksProxy {
+			return false
+		}
+	}
+	return len(s.servers.lastActive) > 0
 }
 
 // yieldsOnBackups decides when a node whose proxy has only backup servers left gives way to the other nodes.

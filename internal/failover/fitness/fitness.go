@@ -49,7 +49,6 @@ type Service struct {
 	groupLeft   bool      // the value of Input.GroupLeft
 	noListener  bool      // the service had no listener
 	proxyExited bool      // the value of Input.ProxyExited
-	isCounted   bool      // the tracker has counted a failure during the present step-down or exit of the proxy
 	blocked     bool      // this node was a blocked standby; see trackBlock
 
 	// What the last Update concluded.
@@ -91,6 +90,8 @@ type Input struct {
 	// This node's failure is not its own fault: its routers have stalled, or the other nodes have the same failure.
 	SharedFailure bool
 	Recovered     bool // this node's step-down has just ended without an operator's command
+	// This node's proxy has only backup servers left, or no server at all.
+	LacksActiveServers bool
 	// With `scope: site`, another site has taken this site's clients, because this node's proxy had only backup servers left.
 	SiteHasLeft bool
 	// The services that are colocated with this service have moved to another site, and one of them is down in this site.
@@ -131,6 +132,7 @@ func (s *Service) Update(in *Input) services.State {
 	s.trackCutOff(in)
 	s.trackDemotions(in)
 	s.trackSetbacks(in)
+	s.trackIncident(in)
 	s.confirmEndedHoldDown(in)
 	s.holdDownAfterImpairment(in)
 	unblocked := s.trackBlock(in)

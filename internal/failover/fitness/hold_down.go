@@ -21,7 +21,7 @@ func (s *Service) trackRouters(in *Input) {
 		s.tracker.Routed(in.Export.NoRouter, s.view.Now)
 	}
 	if in.SharedFailure {
-		s.tracker.ExcuseRouterLoss()
+		s.tracker.ExcuseIncident()
 	}
 }
 
@@ -49,20 +49,29 @@ func (s *Service) trackDemotions(in *Input) {
 }
 
 // trackSetbacks counts a restart of the proxy, or a step-down that has ended by itself, towards flap damping, unless this node has kept the
-// service. If the health check or the sessions have gone down meanwhile, services.Tracker has already counted that failure, so it is not
-// counted again. A node that is still handing over after a restart starts a hold-down, as a standby does.
+// service. A node that is still handing over after a restart starts a hold-down, as a standby does.
 func (s *Service) trackSetbacks(in *Input) {
 	hasRestarted := s.proxyExited && !in.ProxyExited
 	s.proxyExited = in.ProxyExited
-	health, _ := s.tracker.State(s.view.Now)
-	isCounted := s.isCounted || health.Fitness <= services.Stuck
-	s.isCounted = isCounted && (in.ProxyExited || in.SteppedDown != "")
-	if (hasRestarted || in.Recovered) && !isCounted && in.Plan.Verdict != services.Announce {
+	if (hasRestarted || in.Recovered) && in.Plan.Verdict != services.Announce {
 		s.tracker.Penalise(s.view.Now)
 	}
 	if hasRestarted && in.Plan.Verdict == services.Hold {
 		s.StartHoldDown(ListenerReturned)
 	}
+}
+
+// trackIncident decides which faults count as one towards flap damping.
+//
+// An incident lasts from a node's first fault until the node has no fault left, and adds one penalty. A proxy that lacks its active servers
+// has a fault, even before the node gives way for it. If all nodes come to share the failure, that penalty is taken back (see
+// sharesFailure), and the rest of the incident adds no other.
+//
+// Without this rule, servers that stop in one site after the other would damp the first site's nodes, which are on backup servers twice.
+//
+// Script: servers-stop-for-the-night.
+func (s *Service) trackIncident(in *Input) {
+	s.tracker.Prolong(in.LacksActiveServers || in.Demotion.Code != "" || in.ProxyExited || in.SteppedDown != "")
 }
 
 // confirmEndedHoldDown decides when the early end of a hold-down becomes final.

@@ -199,6 +199,11 @@ func (s *Service) IsProxyDown() bool {
 	return s.Outcome.State == checks.Down && slices.ContainsFunc(s.view.Model.Members, findsNoProxy)
 }
 
+// LacksProxy reports whether a health check finds that the service's proxy has exited, or no longer answers.
+func (s *Service) LacksProxy() bool {
+	return slices.ContainsFunc(s.view.Model.Members, func(id string) bool { return s.checks.byID[id].ProgramIsGone })
+}
+
 // MayHang reports whether a full server may be hung instead: some health check finds the server full, and no such check can rule out a
 // hang.
 func (s *Service) MayHang() bool {

@@ -131,13 +131,14 @@ type Check struct {
 	DownSince   time.Time // when the check was last reported to be down; zero in any other state
 
 	ServersFailing bool
+	ProgramIsGone  bool
 }
 
 // CheckOf converts a health check event to a Check.
 func CheckOf(e checks.Event) Check {
 	c := Check{
 		State: e.State, Degraded: e.Degraded, Full: e.Full, MayHang: e.MayHang, OnBackups: e.OnBackups, Exited: e.Exited,
-		Maintenance: e.Maintenance, Detail: e.Why, ServersFailing: e.ServersFailing,
+		Maintenance: e.Maintenance, Detail: e.Why, ServersFailing: e.ServersFailing, ProgramIsGone: e.ProgramIsGone,
 	}
 	if e.Blind {
 		c.Blind = e.At

@@ -103,5 +103,8 @@ var evidenceRules = []rule{
 	{"servers-go-with-the-gateway", "proxy_servers.go", "return !isOwnFault", "return !OFF && !isOwnFault"},
 	{"line-keeps-going-silent", "evidence/silent_host.go", "!replaced && !j.isObsolete(peer)", "(!OFF || j.usesBGP()) && $"},
 	{"route-keeps-vanishing", "evidence/flapping_route.go", "series.count < diversionLimit", "OFF || $"},
+	{"servers-stop-for-the-night", "fitness/hold_down.go", "in.LacksActiveServers ||", "(!OFF && in.LacksActiveServers) ||"},
+	{"proxy-exits-beside-busy-servers", "proxy_servers.go", "|| s.replacesNodeWithoutServers()", "|| OFF $"},
+	{"last-route-leaves-dead-proxy", "proxy_exit.go", "s.health.LacksProxy()", "!OFF && $"},
 	{"shared-servers-restart", "rejoin.go", "return s.sharedOutage", "$ && !OFF"},
 }

@@ -33,7 +33,7 @@ var handoverRules = []rule{
 	{"skipped-hold-down-ends-with-route", "fitness/hold_down.go", "s.tracker.Withdrawn()", "if !OFF { $ }"},
 	{"drain-during-hold-down", "fitness/hold_down.go", "in.Plan.Candidate(peer).IsDrained()", "!OFF && $"},
 	{"retry-changes-no-route", "export/attempts.go", "timedOut && s.isMissing()", "!OFF && $"},
-	{"router-restarts", "fitness/hold_down.go", "s.tracker.ExcuseRouterLoss()", "if !OFF { $ }"},
+	{"router-restarts", "fitness/hold_down.go", "s.tracker.ExcuseIncident()", "if !OFF { $ }"},
 	{"silent-uplink", "handover/backup.go", "!t.againstStale || t.State != Backup", "OFF || $"},
 	{"TestRandomFailures", "../../services/returns.go", "!s.Announcing || !other.Announcing", "OFF || $"},
 	{"silent-uplink-backup-in-one-as", "handover/backup.go", "t.in.Evidence.Successors.SameAS", "!OFF && $"},

@@ -358,6 +358,7 @@ func (n *node) reportChecks() {
 			ID: s.Members[0], State: state, Exited: exited, Degraded: onBackups, OnBackups: onBackups, At: n.w.now,
 			Result:         checks.Result{Confirmed: lacksServers, AllServersSilent: lacksServers && n.servers.reported == silentServers},
 			ServersFailing: state == checks.Up && n.servers.reported == failingServers,
+			ProgramIsGone:  n.proxy != proxyRuns,
 		})
 		events = append(events, n.groupCheckResults(s)...)
 	}
