@@ -21,7 +21,8 @@ func sameFitness(s, o *ServiceState) bool {
 
 func sameClients(s, o *ServiceState) bool {
 	sameListeners := slices.Equal(s.NoListener, o.NoListener) && s.Listens == o.Listens && sameReadiness(s.Readiness, o.Readiness)
-	return s.Serving == o.Serving && slices.Equal(s.Clients, o.Clients) && slices.Equal(s.SpotChecks, o.SpotChecks) && sameListeners
+	return s.Serving == o.Serving && slices.Equal(s.Clients, o.Clients) && slices.Equal(s.SpotChecks, o.SpotChecks) && sameListeners &&
+		slices.EqualFunc(s.BehindProxy, o.BehindProxy, sameProxyFailure)
 }
 
 func samePath(a, b Path) bool {
