@@ -6,7 +6,12 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"sync"
 	"time"
+
+	"github.com/vishvananda/netlink"
+
+	"rhid/internal/sys/hostnet"
 )
 
 // damageNotice is how long a change by another program is reported after its repair.
@@ -47,7 +52,7 @@ func (r *reconciler) diagnose(status *Status) {
 		status.Notices = append(status.Notices, "another program changed or flushed the forwarding rules, which resets forwarded "+
 			"connections; they are restored. Make the firewall flush only its own tables, not the rule set")
 	}
-	status.Notices = append(status.Notices, r.mtuNotices(status.Peers)...)
+	r.diagnoseMTU(status)
 }
 
 func hasRecorded(set string) bool {
@@ -71,13 +76,46 @@ func (f family) translatedVIPs(p plan) (vips []string) {
 	return vips
 }
 
-func (r *reconciler) mtuNotices(peers map[string]PeerStatus) (notices []string) {
-	for _, name := range slices.Sorted(maps.Keys(peers)) {
-		if size := peers[name].MaxPacket; size != 0 && size < int(r.options.unfragmentedSize()) {
-			mtu := size + ethernetMTU - int(r.options.unfragmentedSize())
-			notices = append(notices, fmt.Sprintf("the path to %s has an MTU of %d and carries no fragments; new connections get an MSS "+
-				"that fits, and older ones hang on a large upload after a move: raise the MTU to %d", name, mtu, ethernetMTU))
+// diagnoseMTU adds the paths that lose large packets to status. If this host's own link is no larger than a path, the host sends no packet
+// that is too large except through the tunnel, so that path gets only a notice.
+func (r *reconciler) diagnoseMTU(status *Status) {
+	ownMTU := sync.OnceValue(func() int { return linkMTU(r.options.Self.Address) })
+	for _, name := range slices.Sorted(maps.Keys(status.Peers)) {
+		size := status.Peers[name].MaxPacket
+		if size == 0 || size >= int(r.options.unfragmentedSize()) {
+			continue
+		}
+		path := NarrowPath{Peer: name, MTU: size + ethernetMTU - int(r.options.unfragmentedSize())}
+		if ownMTU() <= path.MTU {
+			status.Notices = append(status.Notices, path.String())
+		} else {
+			status.NarrowPaths = append(status.NarrowPaths, path)
 		}
 	}
-	return notices
+}
+
+// linkMTU returns the MTU of the link that has an address, or that of Ethernet if it cannot be read.
+func linkMTU(address netip.Addr) int {
+	addresses, _ := hostnet.ReadAddresses() //nolint:errcheck // the address may be among those that were read
+	for _, own := range addresses {
+		if own.Prefix.Addr() != address {
+			continue
+		}
+		if link, err := netlink.LinkByIndex(own.Link); err == nil {
+			return link.Attrs().MTU
+		}
+	}
+	return ethernetMTU
+}
+
+// NarrowPath is a path to a peer that loses packets below Ethernet's MTU without an ICMP error.
+type NarrowPath struct {
+	Peer string
+	MTU  int // the largest packet that arrives, in bytes
+}
+
+// String says what the path means for forwarded connections.
+func (p NarrowPath) String() string {
+	return fmt.Sprintf("the path to %s has an MTU of %d and carries no fragments; new connections get an MSS "+
+		"that fits, and older ones hang on a large upload after a move: raise the MTU to %d", p.Peer, p.MTU, ethernetMTU)
 }

@@ -85,6 +85,8 @@ type Status struct {
 	Err      error    // why the kernel does not have the desired state; retried every second
 	Warnings []string // problems that affect only some peers or connections
 	Notices  []string // problems that forwarding copes with
+	// NarrowPaths has the paths that lose packets which this host's link would carry, sorted by peer.
+	NarrowPaths []NarrowPath
 	// OutputBlocked and ReversePathFiltered say what the self-test has found: the host's firewall drops the packets that
 	// this node forwards, or those that are forwarded to it. Each also has a warning.
 	OutputBlocked, ReversePathFiltered bool

@@ -203,7 +203,7 @@ func (f *Forwarder) publish(attempted *Desired, status Status) {
 	}
 	f.status = status
 	sameProblems := fmt.Sprint(old.Err) == fmt.Sprint(status.Err) && slices.Equal(old.Warnings, status.Warnings) &&
-		slices.Equal(old.Notices, status.Notices)
+		slices.Equal(old.Notices, status.Notices) && slices.Equal(old.NarrowPaths, status.NarrowPaths)
 	if !sameProblems || old.Pending != status.Pending || !maps.Equal(old.Peers, status.Peers) {
 		announce.Signal(f.changed)
 	}

@@ -19,13 +19,15 @@ import (
 func (n *network) waitForProblem(host, text string) {
 	n.t.Helper()
 	n.waitForStatus(host, "it reports "+text, func(s agentStatus) bool {
-		return strings.Contains(strings.Join(slices.Concat(s.Warnings, s.Notices), "\n"), text)
+		return strings.Contains(strings.Join(slices.Concat(s.Warnings, s.Notices), "\n")+fmt.Sprint(s.NarrowPaths), text)
 	})
 }
 
 func (n *network) wantNoProblem(host string) {
 	n.t.Helper()
-	n.waitForStatus(host, "it reports nothing", func(s agentStatus) bool { return s.Err == "" && len(s.Warnings)+len(s.Notices) == 0 })
+	n.waitForStatus(host, "it reports nothing", func(s agentStatus) bool {
+		return s.Err == "" && len(s.Warnings)+len(s.Notices)+len(s.NarrowPaths) == 0
+	})
 }
 
 func (n *network) onHosts(rules string) {

@@ -228,6 +228,13 @@ func gossipRows() []Row {
 				Advice: "可能的原因是某段链路的 MTU 较小。请在主机之间放行 ICMP“报文过大”，" +
 					"或调低接口的 MTU。",
 			},
+			Variants: []Variant{{
+				Cause: CauseNarrowLink, Grade: GradeProblem, Command: readRunbook,
+				English: "The clients of the named host may fail, although health checks and probes pass. Drain that node now. Then give its " +
+					"interface, and the switch ports and routers in front of it, the same MTU.",
+				Chinese: "虽然健康检查和探测都通过，告警所指主机的客户端仍可能失败。请立即排空该节点，" +
+					"再把它的接口及其前方的交换机端口和路由器设为相同的 MTU。",
+			}},
 		},
 		{
 			Code: "flood", Severity: Warning, Scope: OneNode, Headline: Healthy, FromDrift: false,

@@ -13,6 +13,9 @@ const (
 	CauseTunnelSilent Cause = "tunnel-silent" // a live peer does not answer through the tunnel
 )
 
+// CauseNarrowLink is the cause of the alarm mtu if the link of one host loses large packets.
+const CauseNarrowLink Cause = "narrow-link"
+
 // The causes of an outage. The first five, and CauseFull, have the values of cluster.ClientSymptom.
 const (
 	CauseHostFirewall   Cause = "host-firewall"   // packets arrive and something listens, but the host drops or rejects them

@@ -27,6 +27,9 @@ func shutsOut(code string) bool {
 // isMutual reports whether two nodes raise an alarm about each other, whichever of them is at fault.
 func isMutual(a *control.Alarm) bool {
 	codes := []cluster.ProblemCode{cluster.ProblemUDP, cluster.ProblemMTU, cluster.ProblemClock, control.AlarmDNSClientsDiffer}
+	if a.Cause == alarm.CauseNarrowLink { // All nodes name the same host.
+		return false
+	}
 	return a.Cause == alarm.CauseTunnelSilent || slices.Contains(codes, cluster.ProblemCode(a.Code))
 }
 

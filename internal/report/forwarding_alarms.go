@@ -19,6 +19,7 @@ type Forwarding struct {
 
 	faultSince, noticeSince time.Time
 	peerFaultSince          map[string]time.Time
+	narrowPaths             narrowPaths
 }
 
 // Next returns the record for a new status. A fault that continues keeps the start time that it has in f.
@@ -27,7 +28,8 @@ func (f Forwarding) Next(status forward.Status, now time.Time) Forwarding {
 	if status.Err != nil || len(status.Warnings) > 0 {
 		next.faultSince = cmp.Or(f.faultSince, now)
 	}
-	if len(status.Notices) > 0 {
+	next.narrowPaths = f.narrowPaths.next(&status, now)
+	if len(status.Notices)+len(status.NarrowPaths) > 0 {
 		next.noticeSince = cmp.Or(f.noticeSince, now)
 	}
 	for name, peer := range status.Peers {
@@ -70,8 +72,17 @@ func (s *Snapshot) forwardingAlarms() []control.Alarm {
 	if len(f.Warnings) > 0 {
 		raise(s.Model.Self.Name, f.cause(), f.faultSince, strings.Join(f.Warnings, "; "))
 	}
-	if len(f.Notices) > 0 {
-		raise(s.Model.Self.Name, alarm.CauseNotice, f.noticeSince, strings.Join(f.Notices, "; "))
+	notices := slices.Clone(f.Notices)
+	narrow := f.narrowPaths.settled(s.Now)
+	if hosts := narrow.suspects(s.Model.Self.Name); hosts != nil {
+		alarms = append(alarms, narrow.linkAlarm(hosts))
+	} else {
+		for _, path := range narrow.paths {
+			notices = append(notices, path.String())
+		}
+	}
+	if len(notices) > 0 {
+		raise(s.Model.Self.Name, alarm.CauseNotice, cmp.Or(f.noticeSince, narrow.since), strings.Join(notices, "; "))
 	}
 	for n := range s.liveNodes {
 		since, silent := f.peerFaultSince[n.Name]

@@ -16,7 +16,9 @@ func (a *Alarm) Upgrade() {
 	}
 	switch a.Code {
 	case AlarmNodeDead, AlarmDNSClientsDiffer, "said-dead", "udp-lost", "mtu", "clock-off":
-		released.AffectedNode = a.What
+		if a.Cause != alarm.CauseNarrowLink { // Its What is not a node.
+			released.AffectedNode = a.What
+		}
 	case AlarmNeighbourDown, AlarmBFDDown, AlarmNoHoldTimer, AlarmNeighbourFlood:
 		released.Router = a.What
 	case AlarmRouteRefused: // VIP at ROUTER

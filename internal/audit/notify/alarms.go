@@ -108,7 +108,7 @@ func (n *Notifier) updateAnnouncers(e *control.Event) {
 // raises those alarms again when it returns. It may not have sent its failovers, so these stand for no alarm any more.
 func (n *Notifier) forgetNode(node string, at time.Time) {
 	for _, a := range n.alarms {
-		if control.Shared(a.event.Code) {
+		if isSameOnAllNodes(&a.event) {
 			a.clear(node, at)
 		}
 	}

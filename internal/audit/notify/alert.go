@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"rhid/internal/alarm"
 	"rhid/internal/api/control"
 )
 
@@ -158,11 +159,17 @@ func alertID(e *control.Event) string {
 		return fmt.Sprintf("%s %s at %s %d", e.Kind, e.Subject, e.Node, e.Time.UnixMicro())
 	case e.Drill: // a separate ID keeps a drill from hiding the same alarm for a real fault
 		return "drill " + e.Code + " " + e.Subject
-	case control.Shared(e.Code):
+	case isSameOnAllNodes(e):
 		return e.Code + " " + e.Subject
 	default:
 		return e.Code + " " + e.Subject + " at " + e.Node
 	}
+}
+
+// isSameOnAllNodes reports whether an alarm is one fault, whichever nodes raise it. A narrow link is not cluster-wide only because some
+// nodes may not notice it.
+func isSameOnAllNodes(e *control.Event) bool {
+	return control.Shared(e.Code) || (e.Alarm != nil && e.Alarm.Cause == alarm.CauseNarrowLink)
 }
 
 func (n *Notifier) newAlert(e *control.Event) Alert {
@@ -194,7 +201,7 @@ func (a *Alert) setAlarm(e *control.Event) {
 	switch {
 	case raised.Code == control.AlarmCannotServe: // the receivers of the affected node's site get it, whichever node raises it
 		a.Host = raised.AffectedNode
-	case control.Shared(raised.Code):
+	case isSameOnAllNodes(e):
 		a.Host = ""
 	}
 }
