@@ -1489,7 +1489,8 @@ services:
     # connect. Only a service that is used for DNS steering may have none.
     vips: [10.255.0.10/32, "fd00:255::10/128"]
     # Clients use these TCP ports. The nodes send service probes (docs/reference/path-probes.md) to them, and so
-    # find faults that a local health check misses, such as a firewall rule.
+    # find faults that a local health check misses, such as a firewall rule. A service without `ports` and
+    # `udp_ports` is never `up` (docs/reference/path-probes.md).
     ports: [443, 8583]
     # Clients use these UDP ports. While path probes are lost, the active node watches the traffic there to decide
     # whether the service still works.

@@ -198,6 +198,9 @@ type Effect struct {
 
 	Recovery *Recovery `json:"recovery,omitempty"` // the estimated outage of a service that moves; set by callers with the configuration
 
+	// LacksPorts means that the service moves and lists no port, so those bounds of [NetworkOutages] that need service probes do not hold.
+	LacksPorts bool `json:"lacks_ports,omitempty"`
+
 	Blocked []string `json:"blocked,omitempty"` // a sentence for each node of After that standby probes have found blocked
 	NoRoom  []string `json:"no_room,omitempty"` // a sentence for each limit of HAProxy that the moves would reach
 }

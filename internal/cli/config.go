@@ -17,6 +17,7 @@ import (
 	"rhid/internal/config/model"
 	"rhid/internal/daemon"
 	"rhid/internal/setup/routerconf"
+	"rhid/internal/sys/prose"
 	"rhid/internal/sys/textfile"
 )
 
@@ -85,6 +86,9 @@ status.`,
 				for _, f := range host {
 					cmd.PrintErrf("%s: warning: on this host, %s; see rhid doctor\n", file, f.Evidence)
 				}
+				if names := cfg.ServicesWithoutPorts(); names != nil {
+					cmd.PrintErrf("%s: note: %s\n", file, describeMissingPorts(names))
+				}
 			}
 			return reportCheck(p, file, cfg, host, err)
 		},
@@ -92,6 +96,13 @@ status.`,
 	cmd.Flags().BoolVar(&noFiles, "no-files", false, "validate only the file, not this host's name, keys or certificates")
 	cmd.Flags().StringVar(&node, "node", "", "node to validate for; the host name by default")
 	return cmd
+}
+
+// describeMissingPorts says what the named services lose by listing no port. It is no warning, because a service may use neither TCP nor
+// UDP, and because a migration runs without ports for a while.
+func describeMissingPorts(names []string) string {
+	return "no ports or udp_ports are listed for " + prose.List(names, maxListedRows) +
+		", so the state is at best unverified, and a blocked port causes no failover; list those that the clients use"
 }
 
 // checkHost returns what would stop the daemon on this host as the error, and otherwise its findings. It adds the
@@ -146,6 +157,8 @@ type checkReport struct {
 	Errors   config.Errors `json:"errors"`
 	Warnings config.Errors `json:"warnings,omitempty"`
 
+	WithoutPorts []string `json:"without_ports,omitempty"` // the services that list neither ports nor udp_ports
+
 	Host []control.Finding `json:"host,omitempty"` // findings about this host, if it is a node
 }
 
@@ -166,6 +179,7 @@ func reportCheck(p page, file string, cfg *config.Config, host []control.Finding
 		report.Nodes = len(cfg.Nodes)
 		report.Digest = cfg.Written.Digest
 		report.Warnings = cfg.Written.Warnings
+		report.WithoutPorts = cfg.ServicesWithoutPorts()
 		report.Host = host
 	}
 	if werr := printJSON(p, report); werr != nil || report.OK {

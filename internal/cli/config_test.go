@@ -50,7 +50,7 @@ func TestConfigCheck(t *testing.T) {
 	}{
 		{"right", []string{"check", exampleFile}, exampleFile + ": ok: 2 services, 1 node\n", "", 0},
 		{"wrong", []string{"check", file}, "", file + `:12:14: nodes[0] "lb-1": routers[0].asn: must be a whole number, not "x"` + "\n" +
-			file + `:35:47: services[1] "pos": check.timeout: 2s must be shorter than interval 1s` + "\n", exitUsage},
+			file + `:37:47: services[1] "pos": check.timeout: 2s must be shorter than interval 1s` + "\n", exitUsage},
 		{"no file", []string{"check", none}, "", unreadable, exitUsage},
 		{"form", []string{"check", "-o", "xml", file}, "",
 			"rhid: -o xml: must be table, wide or json\nusage: rhid config check [FILE] [flags]\n", exitUsage},
@@ -86,7 +86,7 @@ func TestConfigCheckJSON(t *testing.T) {
 	if status != exitUsage || stderr != "" || report.OK || len(report.Errors) != 2 {
 		t.Fatalf("status %d, stderr %q, report %+v", status, stderr, report)
 	}
-	if e := report.Errors[1]; e.Line != 35 || e.Path != "services[1].check.timeout" || e.Item != "pos" {
+	if e := report.Errors[1]; e.Line != 37 || e.Path != "services[1].check.timeout" || e.Item != "pos" {
 		t.Errorf("second error is %+v", e)
 	}
 	stdout, _, status = runConfig(t, "check", "-o", "json", exampleFile)

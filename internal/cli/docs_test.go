@@ -50,7 +50,7 @@ var frame = map[string]string{
 	"bgp:":      "bgp: {asn: 65010}\n",
 	"sites:":    "sites: [{name: beijing, routers: [{name: tor-1, address: 10.1.0.1, asn: 65000, bfd: {}}]}]\n",
 	"nodes:":    "nodes: [{name: lb-bj-1, site: beijing, address: 10.1.0.11}]\n",
-	"services:": "services: [{name: counter, vips: [10.255.0.20/32], via: [bgp, kernel], check: CHECK}]\n",
+	"services:": "services: [{name: counter, vips: [10.255.0.20/32], ports: [443], via: [bgp, kernel], check: CHECK}]\n",
 }
 
 var (

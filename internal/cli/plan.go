@@ -176,7 +176,7 @@ func printEachOutlook(p page, all []services.Outlook, harmful []string) {
 		printOutlook(p, keepChanges(o))
 	}
 	printOutageEstimates(p, effects)
-	printNetworkOutages(p, network)
+	printNetworkOutages(p, network, effects)
 }
 
 // keepChanges returns an outlook without the expected outages, and without the services and names that it does not affect.
@@ -243,7 +243,7 @@ func printOutlook(w page, o services.Outlook) {
 		fmt.Fprintln(w, "no service moves, and nothing changes on this host")
 	}
 	printOutageEstimates(w, o.Services)
-	printNetworkOutages(w, o.Network)
+	printNetworkOutages(w, o.Network, o.Services)
 	printNameEffects(w, o.Names)
 	printStrandedFamilies(w, o.Names)
 	for i := range o.Groups {
@@ -320,7 +320,7 @@ func printOutageEstimates(w page, effects []services.Effect) {
 	}
 }
 
-func printNetworkOutages(w page, n *services.NetworkOutages) {
+func printNetworkOutages(w page, n *services.NetworkOutages, effects []services.Effect) {
 	switch {
 	case n == nil:
 		return
@@ -329,9 +329,28 @@ func printNetworkOutages(w page, n *services.NetworkOutages) {
 		return
 	}
 	w.say("expected outage after a fault of the network, which the probes notice:")
-	w.say("  black hole, refused route, lost flows or lost site: up to %.1f s", float64(n.BlackHoleMS)/1000)
+	var withoutPorts []string
+	someListPorts := false
+	for i := range effects {
+		e := &effects[i]
+		someListPorts = someListPorts || (e.Recovery != nil && !e.LacksPorts)
+		if e.LacksPorts && !slices.Contains(withoutPorts, e.Service) {
+			withoutPorts = append(withoutPorts, e.Service)
+		}
+	}
+	blackHole := "black hole, refused route, lost flows or lost site"
+	intermittent := "intermittent fault, or one at one port or a site's last node"
+	if withoutPorts != nil && !someListPorts {
+		blackHole = "black hole, refused route or lost site"
+		intermittent = "intermittent fault"
+	}
+	w.say("  %s: up to %.1f s", blackHole, float64(n.BlackHoleMS)/1000)
 	w.say("  router or gateway that forwards nothing: up to %.1f s", float64(n.StalledRouterMS)/1000)
-	w.say("  intermittent fault, or one at one port or a site's last node: up to %.1f s", float64(n.IntermittentMS)/1000)
+	w.say("  %s: up to %.1f s", intermittent, float64(n.IntermittentMS)/1000)
+	if withoutPorts != nil {
+		w.say("  no ports or udp_ports are listed for %s: there, lost flows and a fault at one port or a site's last node last until you act",
+			prose.List(withoutPorts, maxListedRows))
+	}
 	w.say("  a fault that no move cures, or that no node sees, lasts until you act")
 }
 

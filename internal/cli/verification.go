@@ -72,7 +72,7 @@ func describeFailure(s *control.Service) string {
 // describeStale names evidence from before a move, which proves nothing about the new active node. It returns "" if there is none.
 func describeStale(s *control.Service) string {
 	for _, e := range s.Evidence {
-		if e.State == control.StateUp && slices.ContainsFunc(e.Nodes, func(node string) bool { return !announces(s, node) }) {
+		if e.Passes() && slices.ContainsFunc(e.Nodes, func(node string) bool { return !announces(s, node) }) {
 			return s.Name + ": the last result is from before the move: " + e.Sentence()
 		}
 	}
@@ -94,7 +94,7 @@ func evidenceGrace(s, before *control.Service, status *control.Status) time.Dura
 	wasServed := before != nil && before.Delivered() == control.DeliveryServed
 	for _, e := range s.Evidence {
 		switch {
-		case e.State != control.StateUnverified:
+		case e.State != control.StateUnverified, e.Passes():
 		case wasServed && s.Delivered() == control.DeliveryUnverified:
 			return clientsGrace
 		case isProbed && (before == nil || wasUp(before, &e)):
@@ -109,13 +109,13 @@ func evidenceGrace(s, before *control.Service, status *control.Status) time.Dura
 // wasUp reports whether the port and site of an entry were shown to work earlier.
 func wasUp(before *control.Service, e *control.Evidence) bool {
 	return slices.ContainsFunc(before.Evidence, func(old control.Evidence) bool {
-		return old.State == control.StateUp && old.VIP == e.VIP && old.Site == e.Site && old.Port == e.Port && old.UDP == e.UDP
+		return old.Passes() && old.VIP == e.VIP && old.Site == e.Site && old.Port == e.Port && old.UDP == e.UDP
 	})
 }
 
 func (v verification) String() string {
 	services := count(v.served, "service")
-	isNoProbe := func(b control.Basis) bool { return b != control.BasisServiceProbe && b != control.BasisRoute }
+	isNoProbe := func(b control.Basis) bool { return b != control.BasisServiceProbe }
 	switch {
 	case v.shadow:
 		return "unverified: the daemon runs in shadow mode, and announces nothing"
@@ -129,8 +129,6 @@ func (v verification) String() string {
 		return "verified: " + services + ", by " + describeBases(v.bases) + "; but not from every site: " + v.siteGap
 	case slices.ContainsFunc(v.bases, isNoProbe):
 		return "verified: " + services + ", by " + describeBases(v.bases)
-	case slices.Contains(v.bases, control.BasisRoute):
-		return "verified: path probes from every site reach " + services
 	default:
 		return "verified: service probes from every site connect to " + services
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"net/netip"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -30,7 +31,7 @@ func (s *scripted) Status(context.Context) (control.Status, error) {
 	return control.Status{Services: s.states[n-1 : n]}, nil
 }
 
-// activeOn returns a service without ports that site b reaches at a node, and site a as given.
+// activeOn returns a served service that site b reaches at a node, and site a as given.
 func activeOn(node string, stateFromA control.PathState, reachedFromA ...string) control.Service {
 	vip := netip.MustParsePrefix("10.255.0.10/32")
 	reached := func(site string, nodes ...string) control.Evidence {
@@ -66,9 +67,21 @@ func activeOn(node string, stateFromA control.PathState, reachedFromA ...string)
 	return s
 }
 
+// withoutPorts returns a service whose routes work, but prove nothing about its ports.
+func withoutPorts(s control.Service) control.Service {
+	s.State = control.StateUnverified
+	s.Delivery = control.DeliveryUnverified
+	s.Summary = "it lists no ports"
+	s.Evidence = slices.Clone(s.Evidence)
+	for i := range s.Evidence {
+		s.Evidence[i].State = control.StateUnverified
+	}
+	return s
+}
+
 func TestWaitResultFollowsHandoversAndPathProbes(t *testing.T) {
 	const probes = "atm: 10.255.0.10/32 from site a: "
-	const verified = "verified: path probes from every site reach 1 service"
+	const verified = "verified: 1 service, by path probes"
 	done := activeOn("b1", control.PathReached, "b1")
 	stale := activeOn("b1", control.PathReached, "a1")
 	guarded := done
@@ -86,6 +99,11 @@ func TestWaitResultFollowsHandoversAndPathProbes(t *testing.T) {
 	}{
 		{"guarded withdrawal", states{guarded, guarded, done}, time.Minute, "", verified},
 		{"still guarded", states{guarded}, 0, "atm: a1 has withdrawn it: rhid is checking that traffic reaches the next node\n", ""},
+		{"no ports", states{withoutPorts(stale), withoutPorts(done)}, time.Minute, "", "unverified: atm: it lists no ports; check from a client"},
+		{
+			"no ports, and no time to catch up", states{withoutPorts(stale)}, 0, "",
+			"unverified: atm: the last result is from before the move: 10.255.0.10/32 from site a: the route leads to a1",
+		},
 		{"probes catch up", states{stale, done}, time.Minute, "", verified},
 		{
 			"no time to catch up", states{stale}, 0, "",

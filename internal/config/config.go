@@ -595,7 +595,8 @@ type Service struct {
 	VIPs []netip.Prefix `yaml:"vips"`
 
 	// Clients use these TCP ports. The nodes send [service probes](path-probes.md) to them, and so find faults that a local health
-	// check misses, such as a firewall rule.
+	// check misses, such as a firewall rule. A service without `ports` and `udp_ports` is
+	// [never `up`](path-probes.md#a-service-without-ports).
 	Ports []int `yaml:"ports" min:"1" max:"65535"`
 
 	// Clients use these UDP ports. While path probes are lost, the active node watches the traffic there to decide whether the

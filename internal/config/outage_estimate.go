@@ -94,6 +94,7 @@ func (c *Config) AddOutageEstimates(outlook *services.Outlook, unverified map[st
 		}
 		s := byName[e.Service]
 		e.Recovery = new(c.EstimateOutages(s, e.Before[left], e.After[0]))
+		e.LacksPorts = s.LacksPorts()
 		if !s.DNSOnly() {
 			outlook.Network = c.networkOutages()
 		}

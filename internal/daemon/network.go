@@ -98,6 +98,7 @@ func (n hostNetwork) listenDNS(socket string) (*feed.Publisher, error) {
 
 func (n hostNetwork) attach(d *Daemon, m *model.Model, task taskStarter) {
 	task("notifications", d.notifications.run)
+	task("unlisted ports", d.watchListeners)
 	if len(m.Kernel.Readback.From) > 0 {
 		task("OSPF origins", func(ctx context.Context) error { return d.watchOrigins(ctx, m.Kernel.Readback) })
 	}

@@ -172,12 +172,16 @@ func reportStates(r *report, status *control.Status) {
 		case failures != nil:
 			r.problem("not-served", explain, "service %s is %s: %s", s.Name, cmp.Or(s.State, control.StateDown), failures[0].Sentence()).
 				setService(s.Name)
+		case s.State == control.StateUnverified && slices.ContainsFunc(s.Evidence, lacksOnlyPorts):
+			// checkListedPorts names the missing key.
 		case s.State == control.StateUnverified:
 			r.warn("unverified", explain+" # and connect from a client", "nothing shows that service %s works: %s", s.Name, s.Summary).
 				setService(s.Name)
 		}
 	}
 }
+
+func lacksOnlyPorts(e control.Evidence) bool { return e.Passes() && e.State != control.StateUp }
 
 // reportMissingPathProbes reports the services that would fail over late. Served clients do not make up for path probes.
 func reportMissingPathProbes(r *report, status *control.Status, cfg *config.Config) {

@@ -73,6 +73,7 @@ func (h *Host) Examine() []control.Finding {
 	checkConntrack(&r)
 	h.checkKernel(&r)
 	h.checkTunnelMTU(&r)
+	h.checkListedPorts(&r)
 	h.checkMemoryLock(&r)
 	checkClock(&r)
 	if !h.Running {

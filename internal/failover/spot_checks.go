@@ -1,6 +1,7 @@
 package failover
 
 import (
+	"cmp"
 	"net/netip"
 	"slices"
 	"time"
@@ -25,6 +26,8 @@ type spotChecks struct {
 	looks map[netip.Prefix][]clientwatch.Port
 	// answersDue has the UDP ports at which a health check expects an answer.
 	answersDue []uint16
+	// unlisted has the ports that were found for each VIP, if the service lists none.
+	unlisted map[netip.Prefix]*spotcheck.Unlisted
 
 	lockedOutSince time.Time // since when this host itself drops or refuses the clients of some port
 }
@@ -37,8 +40,32 @@ type probeReport struct {
 	spotChecks []cluster.SpotCheck
 }
 
+// ListenersFound carries the TCP ports at which this host listens, for each VIP of the services that list no port.
+type ListenersFound map[netip.Prefix][]spotcheck.Listener
+
+func (ev ListenersFound) apply(e *Engine) {
+	for vip, listeners := range ev {
+		s := e.byVIP[vip]
+		if s == nil {
+			continue
+		}
+		if unlisted := s.spotChecks.unlisted[vip]; unlisted != nil && !slices.Equal(unlisted.Listeners, listeners) {
+			unlisted.Listeners = listeners
+			e.markVIP(vip)
+		}
+	}
+}
+
 // configureSpotChecks applies a new configuration.
 func (s *service) configureSpotChecks() {
+	old := s.spotChecks.unlisted
+	s.spotChecks.unlisted = nil
+	if conf := s.view.Model.Conf; conf.LacksPorts() {
+		s.spotChecks.unlisted = make(map[netip.Prefix]*spotcheck.Unlisted, len(conf.VIPs))
+		for _, vip := range conf.VIPs {
+			s.spotChecks.unlisted[vip] = cmp.Or(old[vip], new(spotcheck.Unlisted))
+		}
+	}
 	s.spotChecks.answersDue = nil
 	if len(s.view.Model.Conf.UDPPorts) > 0 {
 		s.spotChecks.answersDue = s.view.Model.AnsweringUDPPorts()
@@ -58,15 +85,33 @@ func (s *service) updateSpotChecks() {
 			}
 		}
 		s.spotChecks.TrackProbes(own.VIP, sumUpProbes(reports), s.view.Now)
+		s.trackUnlistedPorts(own.VIP, reports)
 		if s.act.Announcing() {
 			gaps = s.appendGaps(gaps, own.VIP, reports)
 		}
 	}
+	earlier := s.spotChecks.Published()
 	s.spotChecks.Update(&s.view.Clock, gaps)
+	if s.spotChecks.unlisted != nil && !slices.Equal(earlier, s.spotChecks.Published()) {
+		s.view.WakeAt(s.view.Now.Add(clientwatch.LookInterval)) // trackUnlistedPorts has not seen the new results yet.
+	}
 	s.view.TrackSince(&s.spotChecks.lockedOutSince, len(s.spotChecks.LockedOut()) > 0)
 	if s.spotChecks.lockedOutSince.Equal(s.view.Now) {
 		s.view.Recheck()
 	}
+}
+
+// trackUnlistedPorts notes the ports of a VIP at which any node serves clients, if the service lists no port.
+func (s *service) trackUnlistedPorts(vip netip.Prefix, reports []probeReport) {
+	unlisted := s.spotChecks.unlisted[vip]
+	if unlisted == nil {
+		return
+	}
+	var ofPeers []cluster.SpotCheck
+	for i := range reports {
+		ofPeers = append(ofPeers, reports[i].spotChecks...)
+	}
+	unlisted.TrackUse(&s.view.Clock, vip, s.spotChecks.Published(), ofPeers)
 }
 
 // unprobedFault decides whether an announcer that no other node's probe reaches has a fault for which it must step down.
@@ -126,6 +171,9 @@ func (s *service) appendGaps(gaps []spotcheck.Gap, vip netip.Prefix, reports []p
 	isFull := s.health.IsFull()
 	if len(ports) == 0 && (isFull || hasLostProbes(reports, clientwatch.Port{})) {
 		ports = []clientwatch.Port{{}}
+	}
+	if unlisted := s.spotChecks.unlisted[vip]; unlisted != nil && len(ports) == 0 {
+		return append(gaps, unlisted.Gaps(vip)...)
 	}
 	isProbed := func(port clientwatch.Port) bool {
 		connects := func(report probeReport) bool {
@@ -189,7 +237,7 @@ func (e *Engine) requestLooks(s *service, restarted bool) {
 		if !restarted && slices.Equal(ports, old[vip]) {
 			continue
 		}
-		if rulesMode == clientwatch.Sockets {
+		if rulesMode == clientwatch.Sockets && !s.view.Model.Conf.LacksPorts() {
 			ports = s.listedPorts()
 		}
 		requests[vip] = clientwatch.Request{Mode: clientwatch.Look, Ports: ports, AnswersDue: s.spotChecks.answersDue}

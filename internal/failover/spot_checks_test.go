@@ -68,8 +68,11 @@ func TestFailingClientsAloneMoveNothing(t *testing.T) {
 	r.equal("the mode after a reload", r.watched[atmVIP].Mode, clientwatch.Look)
 
 	r.send(r.reload(threeNodes(atm("self, peer"))))
-	r.equal("the spot checks without ports", len(r.published("atm").SpotChecks), 0)
-	r.equal("the mode without ports", r.watched[atmVIP].Mode, clientwatch.Off)
+	r.equal("the spot check without ports", r.published("atm").SpotChecks[0].Verdict, cluster.ClientsFailing)
+	r.wait(2 * time.Minute)
+	r.equal("the spot checks after the last client", len(r.published("atm").SpotChecks), 0)
+	r.wait(15 * time.Minute)
+	r.equal("the mode without ports, listeners and clients", r.watched[atmVIP].Mode, clientwatch.Off)
 }
 
 func TestNewServiceIsNoOutageBeforeItsFirstChecks(t *testing.T) {

@@ -85,6 +85,11 @@ func (s *Snapshot) assess(r *Service, paths control.Paths, holders []control.Hol
 			delivered, decisive = delivery.SumUp(evidence)
 		}
 	}
+	if r.Model.Conf.LacksPorts() {
+		if first := withholdSuccesses(evidence); delivered == control.DeliveryServed && first != nil {
+			delivered, decisive = control.DeliveryUnverified, first
+		}
+	}
 	a := Assessment{Delivery: delivered, Evidence: evidence}
 	switch delivered {
 	case control.DeliveryFailed, control.DeliveryPartial:
@@ -115,6 +120,18 @@ func distrustSuccesses(all []control.Evidence) {
 			e.Basis = control.BasisChanging
 		}
 	}
+}
+
+// withholdSuccesses turns each success of a service that lists no port into unverified, and returns the first of them. Neither a route
+// nor some served clients show that every port works which the clients need. The basis stays, and says what has been shown.
+func withholdSuccesses(all []control.Evidence) (first *control.Evidence) {
+	for i := range all {
+		if e := &all[i]; e.State == control.StateUp {
+			e.State = control.StateUnverified
+			first = cmp.Or(first, e)
+		}
+	}
+	return first
 }
 
 // fill puts the assessment into a service's report. The verification follows from it: probes verify nothing that fails.

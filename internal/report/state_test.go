@@ -63,7 +63,9 @@ func TestStateFollowsFromTheEvidence(t *testing.T) {
 		want   string // the state, the delivery, the verification, and the basis of each port
 	}{
 		"a service probe connects":  {tcp, verified, nil, "up served service [service-probe]"},
-		"no ports":                  {config.Service{}, reached, nil, "up served route [route]"},
+		"no ports":                  {config.Service{}, reached, nil, "unverified unverified route [route]"},
+		"no ports, clients served":  {config.Service{}, reached, seen(443, cluster.ClientsServed), "unverified unverified route [route]"},
+		"no ports, clients fail":    {config.Service{}, reached, seen(443, cluster.ClientsFailing), "down failed unverified [clients-fail]"},
 		"a path probe alone":        {tcp, reached, nil, "unverified unverified route [probes-unanswered]"},
 		"clients are served":        {tcp, reached, seen(443, cluster.ClientsServed), "up served route [clients]"},
 		"clients fail":              {tcp, reached, seen(443, cluster.ClientsFailing), "down failed unverified [clients-fail]"},

@@ -34,7 +34,7 @@ func fromSites(e *control.Evidence, all []control.Evidence) string {
 	for i := range all {
 		if other := &all[i]; other.VIP == e.VIP && other.Port == e.Port && other.UDP == e.UDP {
 			sites++
-			worksElsewhere = worksElsewhere || other.State == control.StateUp
+			worksElsewhere = worksElsewhere || other.Passes()
 			if other.Fails() {
 				failing = append(failing, other.Site)
 			}
@@ -85,8 +85,6 @@ func successTemplate(basis control.Basis) string {
 		return "clients of {port} are served at {nodes}"
 	case control.BasisDatagrams:
 		return "datagrams arrive at {port} of {nodes}; no health check expects an answer there"
-	case control.BasisRoute:
-		return "the route leads to {nodes}; the service lists no ports, so nothing tests them"
 	default:
 		return "the health checks pass at {nodes}; the service has no VIP to probe"
 	}
@@ -127,6 +125,10 @@ func partialLossTemplate(e *control.Evidence) string {
 
 func gapTemplate(e *control.Evidence) string {
 	switch {
+	case e.Basis == control.BasisRoute:
+		return "the route leads to {nodes}, but the service lists no ports or udp_ports to test"
+	case e.Basis == control.BasisClients:
+		return "some clients are served at {nodes}, but the service lists no ports or udp_ports to test"
 	case e.Port == 0 && lacksProbes(e.Basis):
 		return "no probe confirms it"
 	case e.Basis == control.BasisProbesUnanswered:
@@ -153,7 +155,8 @@ func gapTemplate(e *control.Evidence) string {
 // lacksProbes reports that a service has an active node, and that only the evidence from probes or clients is missing.
 func lacksProbes(basis control.Basis) bool {
 	switch basis {
-	case control.BasisProbesUnanswered, control.BasisNoProber, control.BasisNoDatagram, control.BasisOldConnections:
+	case control.BasisProbesUnanswered, control.BasisNoProber, control.BasisNoDatagram, control.BasisOldConnections,
+		control.BasisRoute, control.BasisClients:
 		return true
 	default:
 		return false

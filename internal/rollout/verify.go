@@ -144,8 +144,10 @@ func lacksRoute(s *control.Service) bool {
 // isShownByClients reports that every port of a path's VIP works, and that clients have shown this where probes cannot.
 // One site's clients are enough, as they are for the state.
 func isShownByClients(s *control.Service, path *control.Path) bool {
-	return s.Delivered() == control.DeliveryServed && slices.ContainsFunc(s.Evidence, func(e control.Evidence) bool {
-		return e.VIP == path.VIP && (e.Basis == control.BasisClients || e.Basis == control.BasisDatagrams)
+	return slices.ContainsFunc(s.Evidence, func(e control.Evidence) bool {
+		listsNoPort := e.Port == 0 && !s.Delivered().Fails() // Such a service is never served, so its clients are the best evidence.
+		works := s.Delivered() == control.DeliveryServed || listsNoPort
+		return works && e.VIP == path.VIP && (e.Basis == control.BasisClients || e.Basis == control.BasisDatagrams)
 	})
 }
 

@@ -14,6 +14,7 @@ import (
 // The service is the last of more than the page lists, and is announced.
 func TestPageShowsUnreachableVIP(t *testing.T) {
 	snap := busy(t, 101)
+	snap.Services[100].Model.Conf.Ports = nil
 	snap.View.Nodes[1].Site = "sh"
 	snap.View.Nodes[1].Liveness = cluster.Alive
 	snap.View.Nodes[1].State = &cluster.State{Services: map[string]cluster.ServiceState{"s100": {

@@ -51,7 +51,7 @@ checks: {echo: {type: tcp}}
 services:
 `)
 	for i := range n {
-		fmt.Fprintf(&text, "- {name: s%d, vips: [10.200.%d.%d/32], check: echo, servers: {addresses: [\"10.9.%d.%d:80\"]}}\n",
+		fmt.Fprintf(&text, "- {name: s%d, vips: [10.200.%d.%d/32], ports: [443], check: echo, servers: {addresses: [\"10.9.%d.%d:80\"]}}\n",
 			i, i/250, i%250+1, i/250, i%250+1)
 	}
 	cfg, err := config.Parse("rhid.yaml", []byte(text.String()), nil)

@@ -22,6 +22,7 @@ checks:
 services:
   - name: web
     vips: [10.255.0.10/32]
+    ports: [443]
     servers:
       addresses: ["10.9.1.1:443", "10.9.1.2:443"]
       min_healthy: 1
@@ -29,6 +30,7 @@ services:
 
   - name: pos
     vips: [10.255.0.11/32]
+    ports: [9100]
     servers:
       addresses: ["10.9.1.1:9100", "10.9.1.2:9100"]
       min_healthy: 50%

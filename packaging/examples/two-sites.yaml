@@ -29,11 +29,13 @@ templates: # apply to the services that reference them
   atm:
     name: atm-${n}
     vips: ["10.255.1.${n}/32"]
+    ports: [9100]
     priority: 10
     check: {type: haproxy, socket: "${haproxy}", backend: "atm-${n}"}
   counter:
     name: counter-${n}
     vips: ["10.255.2.${n}/32"]
+    ports: [443]
     check: {type: haproxy, socket: "${haproxy}", backend: "counter-${n}"}
 
 services: [

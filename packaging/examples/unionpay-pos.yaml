@@ -28,6 +28,7 @@ checks:
 services:
   - name: pos
     vips: [10.255.0.11/32]
+    ports: [9100]
     servers:
       addresses: ["10.9.1.1:9100", "10.9.1.2:9100"]
     check: pos-echo

@@ -46,6 +46,11 @@ type Evidence struct {
 // Fails reports that some or all of the site's clients fail at the port.
 func (e *Evidence) Fails() bool { return e.State == StateDown || e.State == StateDegraded }
 
+// Passes reports that everything works which rhid can test. For a service that lists no port, that is too little for the state up.
+func (e *Evidence) Passes() bool {
+	return e.State == StateUp || (e.State == StateUnverified && (e.Basis == BasisRoute || e.Basis == BasisClients))
+}
+
 // PortName returns, for example, "port 443" or "UDP port 53". It returns "the VIP" if the service lists no port.
 func (e *Evidence) PortName() string {
 	switch {
@@ -78,7 +83,6 @@ const (
 	BasisServiceProbe Basis = "service-probe" // another node's service probe connects
 	BasisClients      Basis = "clients"       // the active node sees that its clients are served
 	BasisDatagrams    Basis = "datagrams"     // datagrams arrive at a UDP port from which no health check expects an answer
-	BasisRoute        Basis = "route"         // the service lists no port, and its route leads to a node
 	BasisHealthChecks Basis = "health-checks" // the service has no VIP, and its health checks pass
 )
 
@@ -96,6 +100,7 @@ const (
 
 // The bases of the state unverified. Each names what is missing.
 const (
+	BasisRoute            Basis = "route"             // the route leads to a node, but the service lists no port to test there
 	BasisProbesUnanswered Basis = "probes-unanswered" // probes have never passed or are filtered, and no client has come
 	BasisNoProber         Basis = "no-prober"         // no other node probes the port, and no client has come
 	BasisNoDatagram       Basis = "no-datagram"       // no probe tests a UDP port, and no client has come

@@ -138,7 +138,8 @@ func (v *siteView) judge(p port) control.Evidence {
 	success := v.success(p)
 	if failure := v.failingClients(p); failure.Nodes != nil {
 		servedElsewhere := slices.ContainsFunc(success.Nodes, func(node string) bool { return !slices.Contains(failure.Nodes, node) })
-		failure.State = DownIf(!servedElsewhere)
+		servedAtOtherPort := p.number == 0 && slices.ContainsFunc(v.servers, func(w *Witness) bool { return w.servesAnyPortOf(p.vip) })
+		failure.State = DownIf(!servedElsewhere && !servedAtOtherPort)
 		return failure
 	}
 	if v.isUnreachable(p) {
@@ -359,10 +360,11 @@ func (v *siteView) anyProbes(p port, matches func(*Witness, *cluster.Path) bool)
 func (w *Witness) hasFailed() bool { return w.State.Fitness == services.Out }
 
 // spotCheck returns the node's spot check of a port, or the zero value. A spot check is the result of watching the clients of a port that
-// no service probe tests.
+// no service probe tests. For a service that lists no port, an outage at any port that the node has found counts.
 func (w *Witness) spotCheck(p port) cluster.SpotCheck {
 	for _, check := range w.State.SpotChecks {
-		if p.isSubjectOf(&check.ClientEvidence) {
+		failsUnlisted := p.number == 0 && check.VIP == p.vip && check.IsOutage()
+		if p.isSubjectOf(&check.ClientEvidence) || failsUnlisted {
 			return check
 		}
 	}

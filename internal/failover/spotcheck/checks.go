@@ -64,6 +64,10 @@ type Gap struct {
 	Full bool
 	// MayHang means that the health check behind Full cannot tell a full server from a hung one.
 	MayHang bool
+	// Unlisted means that the service lists no port, and that this one was found on the host; see unlisted.go.
+	Unlisted bool
+	// MayBeUnrelated means that nothing shows that the service's clients use this unlisted port, so that its failures do not count.
+	MayBeUnrelated bool
 }
 
 // Checks holds the spot checks of one service. A spot check watches the clients of a port that no service probe can test. The zero value
@@ -139,9 +143,8 @@ func (c *Checks) Observe(vip netip.Prefix, r *clientwatch.Report, now time.Time)
 	return changed
 }
 
-// Ports returns the ports whose clients package clientwatch is to watch, sorted, for each VIP that has any. A service that lists no port
-// gets its state from its route, so no watch is requested for it. Such a service has reports only while package clients watches it because
-// of lost probes.
+// Ports returns the ports whose clients package clientwatch is to watch, sorted, for each VIP that has any. No watch is requested for
+// the zero Port, which has reports only while package clients watches the VIP.
 func (c *Checks) Ports() (ports map[netip.Prefix][]clientwatch.Port) {
 	for target, p := range c.ports {
 		if p.isLookedAt && target.Port.Number != 0 {

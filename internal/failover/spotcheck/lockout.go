@@ -26,7 +26,7 @@ func (c *Checks) LockedOut() []cluster.SpotCheck { return c.lockedOut }
 // ClosedPorts returns the TCP ports that this package watches and that have no listener, sorted.
 func (c *Checks) ClosedPorts() (closed []uint16) {
 	for target, p := range c.ports {
-		if p.lacksListener && !target.Port.UDP && target.Port.Number != 0 {
+		if p.lacksListener && !target.Port.UDP && target.Port.Number != 0 && !p.gap.Unlisted {
 			closed = append(closed, target.Port.Number)
 		}
 	}
@@ -45,7 +45,7 @@ func (c *Checks) ClosedPorts() (closed []uint16) {
 //
 // Scripts: last-node-of-site-fails, last-node-of-site-ignores-strangers, last-node-refuses-rare-client.
 func (c *Checks) isLockedOut(clock *timing.Clock, p *port) bool {
-	if p.gap.Port.UDP || p.gap.Port.Number == 0 || p.gap.Full {
+	if p.gap.Port.UDP || p.gap.Port.Number == 0 || p.gap.Full || p.gap.Unlisted {
 		return false
 	}
 	if p.lacksListener {

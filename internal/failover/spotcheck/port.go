@@ -255,15 +255,18 @@ func (p *port) judge(clock *timing.Clock, l *loss) cluster.ClientVerdict {
 // Failed attempts may come from an unwanted sender, such as a scanner, so they do not count in two cases. First, a new connection has
 // completed although the port's probes are lost. Second, the port has established connections and has lost no probes. In both cases the
 // failures do count if a steady stream of successes has turned into a stream of failures. If the host answers the SYNs, the attempts may be
-// a SYN flood, so they count only if a client has retransmitted. A service that lists no port never counts as failing, because any port may
-// be closed on purpose.
+// a SYN flood, so they count only if a client has retransmitted. A port that the service is not known to use never counts as failing,
+// because it may be closed on purpose.
 func (p *port) hasFailed(clock *timing.Clock, l *loss) bool {
-	if p.gap.Port.Number == 0 {
+	if p.gap.Port.Number == 0 || p.gap.MayBeUnrelated {
 		return false
 	}
 	if p.isProven {
 		lastFailure := timing.Latest(p.stalls.last, timing.Latest(p.dropped.run.last, p.unfinished.run.last))
 		return clock.Within(lastFailure, failureLife)
+	}
+	if p.dropsBusyClients(clock) {
+		return true
 	}
 	now := clock.Now
 	connectionsFail := p.stalls.span() >= minFailureSpan && now.Sub(p.stalls.last) <= failurePause

@@ -36,6 +36,7 @@ type design struct {
 	notified    bool        // The pair sends its notifications to a receiver; see pair.pages.
 	synProxy    func(*pair) // installs one before rhid starts
 
+	scraped         bool // Each node serves its metrics on the loopback address.
 	noStandbyProbes bool
 	withSpare       bool // A third node, spare-a, is the last in the takeover order.
 }
@@ -137,6 +138,9 @@ func (p *pair) configure() {
 	}
 	if p.notified {
 		after += receiverConfig
+	}
+	if p.scraped {
+		after += "\nweb: {listen: \"127.0.0.1:9152\"}\n"
 	}
 	gossipKeys := p.lb1.Must("cat", "/tmp/gossip.keys")
 	password := p.lb1.Must("cat", "/tmp/bgp.password")

@@ -104,7 +104,7 @@ func (d *dc) pageConfig(count int) (config, last string) {
 			port = lastProxyPort
 		}
 		fmt.Fprintf(&text, `  - {name: %s, description: %q, vips: [%s], order: [%s], announcers: 1, failback: {delay: 1s},
-     check: tcp, servers: {addresses: ["127.0.0.1:%d"]}}
+     ports: [%[5]d], check: tcp, servers: {addresses: ["127.0.0.1:%[5]d"]}}
 `, name, description, vip, strings.Join(svc.order, ", "), port)
 	}
 	return text.String(), last
@@ -117,7 +117,7 @@ func (d *dc) startLocalProxy(node string, port int) *lab.Proc {
 frontend health
   mode http
   timeout client 5s
-  bind 127.0.0.1:%d
+  bind :%d
 `, port))
 	return d.Node(node).Start("haproxy", "haproxy", "-db", "-f", file)
 }
