@@ -54,6 +54,8 @@ type Result struct {
 
 	// Servers, if set, is the servers behind a proxy.
 	Servers *ProxyServers `json:"-"`
+	// ClientFailures is set while a proxy cannot connect its clients to a server. It keeps its address until it changes.
+	ClientFailures *ClientFailures `json:"-"`
 
 	// Warning is set when a command exited with status 1 and this counted as OK.
 	Warning bool `json:"warning,omitempty"`
@@ -184,6 +186,8 @@ type Event struct {
 	// ProgramIsGone means that the watched process has exited, or that a proxy has left `fall` probes in a row unanswered. The check may
 	// have been Down before that, for another reason.
 	ProgramIsGone bool
+	// ClientFailures is set while the check is Up, and its proxy cannot connect clients to a server.
+	ClientFailures *ClientFailures
 }
 
 // Status is a snapshot of one check, for display.

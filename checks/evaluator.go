@@ -19,6 +19,8 @@ type evaluator struct {
 	blindReason  string // why this host cannot probe
 	detail       string // from the last result, or the last counts that had one
 
+	foundClientFailures *ClientFailures // from the last result
+
 	programIsGone bool // The watched process has exited, and the probes have failed since. The Runner sets it.
 }
 
@@ -27,7 +29,8 @@ type reportedState struct {
 	state                                                                          State
 	degraded, full, mayHang, onBackups, serversFailing, exited, maintenance, blind bool
 
-	lacksProgram bool // see Event.ProgramIsGone
+	lacksProgram   bool // see Event.ProgramIsGone
+	clientFailures *ClientFailures
 }
 
 // criteria are the settings by which a check is evaluated.
@@ -90,6 +93,7 @@ func (e *evaluator) observe(res Result) {
 		return
 	}
 	e.detail = res.Detail
+	e.foundClientFailures = res.ClientFailures
 	if res.Inconclusive {
 		e.decide()
 		return
@@ -168,6 +172,10 @@ func (e *evaluator) decide() {
 	e.mayHang = e.full && e.foundIdle
 	e.onBackups = e.state == Up && e.usesBackups
 	e.serversFailing = e.state == Up && e.foundFailing
+	e.clientFailures = nil
+	if e.state == Up {
+		e.clientFailures = e.foundClientFailures
+	}
 	e.exited = e.state == Up && e.programIsGone
 	isUnanswered := e.unanswered >= max(1, e.criteria.fall)
 	isRising := e.lacksProgram && e.base.streak() > 0 // A program's return is reported with the check's.

@@ -257,11 +257,12 @@ func (r *Runner) report(e *entry, at time.Time) {
 	e.event = &Event{
 		ID: e.spec.ID, State: is.state, Degraded: is.degraded, Full: is.full, MayHang: is.mayHang, Maintenance: is.maintenance, Blind: is.blind,
 		OnBackups: is.onBackups, Exited: is.exited, At: at, Why: e.judge.why(), Result: last, LastGood: e.lastGood, Onset: e.onset,
-		ServersFailing: is.serversFailing, ProgramIsGone: is.lacksProgram,
+		ServersFailing: is.serversFailing, ProgramIsGone: is.lacksProgram, ClientFailures: is.clientFailures,
 	}
 	async.Signal(r.wakeUp)
 	was.serversFailing = is.serversFailing
-	if is == was { // One lost check of a server is not worth a line.
+	was.clientFailures = is.clientFailures
+	if is == was { // One lost check of a server is not worth a line, and failing clients have an alarm.
 		return
 	}
 	r.queueLog(slog.LevelInfo, "check changed its state",

@@ -79,6 +79,9 @@ type haproxyReader struct {
 	frontendRequired      bool
 	backendID, frontendID string // HAProxy's numeric IDs, set if the name would select another section
 
+	readsPorts bool // The backends of the further ports are read too; see haproxyports.go.
+	portNames  haproxyPortNames
+
 	worker haproxyWorker // the sender of the last answer at the socket
 }
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"rhid/checks"
 )
@@ -30,14 +31,18 @@ func TestReadHAProxyStats(t *testing.T) {
 	}
 	want := &haproxyBackend{
 		frontend: haproxyFrontend{status: "OPEN", sessions: 3},
-		sum:      haproxyRow{"BACKEND", "UP", 1, 10, 40, 2, 1, true, haproxyCounters{50, 48, 14, 8}, false, false, false, false, false, ""},
+		sum: haproxyRow{
+			name: "BACKEND", status: "UP", active: 1, weight: 10, uweight: 40, queued: 2, sessions: 1, http: true,
+			counters: haproxyCounters{50, 48, 14, 8},
+		},
 		servers: []haproxyRow{
-			{"a", "UP", 1, 10, 10, 0, 1, true, haproxyCounters{40, 40, 6, 0}, false, false, false, false, false, ""},
-			{"b", "DOWN 1/2", 1, 30, 30, 0, 0, true, haproxyCounters{10, 0, 0, 8}, false, false, false, false, false, ""},
-			{"c", "no check", 0, 5, 5, 0, 0, true, haproxyCounters{}, false, false, false, false, false, ""},
+			{name: "a", status: "UP", active: 1, weight: 10, uweight: 10, sessions: 1, http: true, counters: haproxyCounters{40, 40, 6, 0}},
+			{name: "b", status: "DOWN 1/2", active: 1, weight: 30, uweight: 30, http: true, counters: haproxyCounters{10, 0, 0, 8}},
+			{name: "c", status: "no check", weight: 5, uweight: 5, http: true},
 		},
 	}
-	if d := cmp.Diff(want, app, cmp.AllowUnexported(haproxyBackend{}, haproxyFrontend{}, haproxyRow{}, haproxyCounters{})); d != "" {
+	unexported := cmp.AllowUnexported(haproxyBackend{}, haproxyFrontend{}, haproxyRow{}, haproxyCounters{})
+	if d := cmp.Diff(want, app, unexported, cmpopts.IgnoreTypes(haproxyAttempts{})); d != "" {
 		t.Errorf("(-want +got):\n%s", d)
 	}
 	if up, all, weight := app.active(); up != 1 || all != 2 || weight != 25 {

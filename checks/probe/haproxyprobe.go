@@ -103,6 +103,10 @@ type haproxyProbe struct {
 	queue   haproxyQueue
 	roster  haproxyRoster
 	names   haproxyNames
+
+	backends  []haproxyPortBackend       // of the latest reading
+	histories map[string]*backendHistory // by backend
+	failures  *checks.ClientFailures
 }
 
 type haproxyReading struct {
@@ -136,7 +140,8 @@ func (o *haproxyOptions) newProbe(t checks.Target) (*haproxyProbe, error) {
 	case o.Server == "":
 		r.frontend = o.Backend
 	}
-	return &haproxyProbe{haproxyReader: r, haproxyOptions: o}, nil
+	r.readsPorts = o.Server == ""
+	return &haproxyProbe{haproxyReader: r, haproxyOptions: o, histories: map[string]*backendHistory{}}, nil
 }
 
 func (p *haproxyProbe) Probe(ctx context.Context) checks.Result {
@@ -159,9 +164,15 @@ func (p *haproxyProbe) evaluate(ctx context.Context) checks.Result {
 		return res
 	}
 	p.names.markUnresolved(ctx, p.haproxyReader, b, time.Now())
-	servers := p.roster.update(b, p.haproxyReader.Backend, p.haproxyReader.Server, time.Now())
+	backends := p.backendsOf(b)
+	servers := p.roster.update(backends, p.haproxyReader.Server, time.Now())
+	var failures *checks.ClientFailures
+	if p.readsPorts { // The clients of a single server may be served by another.
+		failures = p.followClients(ctx, backends, time.Now())
+	}
 	res := p.judge(ctx, b, row)
 	res.Servers = servers
+	res.ClientFailures = failures
 	return res
 }
 

@@ -15,32 +15,39 @@ type haproxyRoster struct {
 
 // update returns the servers of a reading. That is the previous value if nothing has changed, so that a probe at rest allocates nothing.
 // Unless only is empty, it lists just the server with that name.
-func (r *haproxyRoster) update(b *haproxyBackend, backend, only string, now time.Time) *checks.ProxyServers {
+func (r *haproxyRoster) update(backends []haproxyPortBackend, only string, now time.Time) *checks.ProxyServers {
 	r.scratch = r.scratch[:0]
-	for i := range b.servers {
-		row := &b.servers[i]
-		if (row.status == haproxyNoAddress && row.spare) || (only != "" && row.name != only) {
-			continue
-		}
-		server := row.asServer(backend)
-		if server.State == checks.ServerDown || server.State == checks.ServerUnchecked { // A reload of HAProxy repairs no server.
-			server.DownSince = r.downSince(row.name)
-		}
-		if server.State == checks.ServerDown && server.DownSince.IsZero() {
-			server.DownSince = now
-		}
-		r.scratch = append(r.scratch, server)
+	lacksActive := false
+	for _, b := range backends {
+		r.add(b, only, now)
+		lacksActive = lacksActive || (b.lostActiveServers() && !b.areAllSilent())
 	}
-	lacksActive := b.lostActiveServers() && !b.areAllSilent()
 	if r.last == nil || r.last.LacksActive != lacksActive || !slices.Equal(r.last.List, r.scratch) {
 		r.last = &checks.ProxyServers{List: slices.Clone(r.scratch), LacksActive: lacksActive}
 	}
 	return r.last
 }
 
-func (r *haproxyRoster) downSince(name string) time.Time {
+func (r *haproxyRoster) add(b haproxyPortBackend, only string, now time.Time) {
+	for i := range b.servers {
+		row := &b.servers[i]
+		if (row.status == haproxyNoAddress && row.spare) || (only != "" && row.name != only) {
+			continue
+		}
+		server := row.asServer(b.name)
+		if server.State == checks.ServerDown || server.State == checks.ServerUnchecked { // A reload of HAProxy repairs no server.
+			server.DownSince = r.downSince(b.name, row.name)
+		}
+		if server.State == checks.ServerDown && server.DownSince.IsZero() {
+			server.DownSince = now
+		}
+		r.scratch = append(r.scratch, server)
+	}
+}
+
+func (r *haproxyRoster) downSince(backend, name string) time.Time {
 	if r.last != nil {
-		if i := slices.IndexFunc(r.last.List, func(s checks.ProxyServer) bool { return s.Name == name }); i >= 0 {
+		if i := slices.IndexFunc(r.last.List, func(s checks.ProxyServer) bool { return s.Backend == backend && s.Name == name }); i >= 0 {
 			return r.last.List[i].DownSince
 		}
 	}

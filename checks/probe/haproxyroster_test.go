@@ -32,7 +32,7 @@ func TestRosterFollowsAServer(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		got := roster.update(b, "atm", "", start.Add(time.Duration(second)*time.Second))
+		got := roster.update([]haproxyPortBackend{{haproxyBackend: b, name: "atm"}}, "", start.Add(time.Duration(second)*time.Second))
 		var since time.Time
 		if step.downSince > 0 {
 			since = start.Add(time.Duration(step.downSince) * time.Second)

@@ -118,6 +118,9 @@ func (r *haproxyRow) asServer(backend string) checks.ProxyServer {
 	}
 	if strings.HasPrefix(r.status, "DOWN") {
 		server.Why = describeHAProxyCheck(r.checkStatus)
+		if r.lacksSourcePorts {
+			server.Why = "this host has no free source port"
+		}
 	}
 	return server
 }

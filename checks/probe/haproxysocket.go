@@ -22,6 +22,7 @@ const haproxyBacklogRetry = 5 * time.Millisecond
 // A name selects the first section that has it, so where a frontend and a backend share
 // a name, the other one must be selected by its ID. A reload may change the IDs.
 func (r *haproxyReader) readSocket(ctx context.Context) (*haproxyBackend, *checks.Failure) {
+	r.refreshPortNames(ctx)
 	b, failure := r.showStat(ctx, r.statCommand())
 	if failure == nil && !b.exists() {
 		var exists bool
@@ -54,6 +55,9 @@ func (r *haproxyReader) statCommand() string {
 	command := "show stat " + backend + " -1 -1"
 	if frontend := cmp.Or(r.frontendID, r.frontend); frontend != "" && frontend != backend {
 		command += ";show stat " + frontend + " 9 -1" // the frontend and its listeners
+	}
+	for _, name := range r.portNames.names {
+		command += ";show stat " + name + " 6 -1" // the backend and its servers
 	}
 	return command
 }

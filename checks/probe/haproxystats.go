@@ -30,6 +30,10 @@ type haproxyRow struct {
 	sessions uint64 // current sessions
 	http     bool   // false in TCP mode, which counts no responses
 	counters haproxyCounters
+	attempts haproxyAttempts
+	received uint64 // bytes from the servers
+
+	lacksSourcePorts bool // It has had clients, and its latest health check has found no free source port.
 
 	unchecked bool // up only because HAProxy assumes so until its first health check
 	failing   bool // still up, although its latest health check has failed
@@ -54,6 +58,8 @@ type haproxyBackend struct {
 	servers  []haproxyRow
 	id       string
 	frontend haproxyFrontend // zero if the statistics lack it
+
+	ports []haproxyPortBackend // the backends of the service's further ports
 }
 
 func (b *haproxyBackend) exists() bool { return b.sum.name != "" }
@@ -121,6 +127,8 @@ type haproxyProxy struct {
 
 	// These are the positions of their totals in the answer. A frontend that a second command has asked for has none.
 	backendRow, frontendRow int
+
+	portBackends []string // the names of the backends of its further ports
 }
 
 // backendWithFrontend returns a copy of a backend, to which it adds a frontend.
@@ -131,6 +139,10 @@ func (s haproxyStats) backendWithFrontend(backend, frontend string) *haproxyBack
 		b = proxy.backend
 		b.servers = slices.Clone(b.servers)
 		backendRow = proxy.backendRow
+		for _, name := range proxy.portBackends {
+			_, port := cutPort(name)
+			b.ports = append(b.ports, haproxyPortBackend{haproxyBackend: s.backendWithFrontend(name, ""), name: name, port: port})
+		}
 	}
 	if proxy := s[frontend]; proxy != nil {
 		b.frontend = proxy.frontend
@@ -149,7 +161,8 @@ func (s haproxyStats) backendWithFrontend(backend, frontend string) *haproxyBack
 
 // readHAProxyStats reads HAProxy's statistics in CSV and returns one backend and one frontend.
 func readHAProxyStats(in io.Reader, backend, frontend string) (*haproxyBackend, error) {
-	stats, err := readHAProxyProxies(in, func(name string) bool { return name == backend || name == frontend })
+	isWanted := func(name string) bool { return name == backend || name == frontend || isBackendOfPort(name, backend) }
+	stats, err := readHAProxyProxies(in, isWanted)
 	if err != nil {
 		return nil, err
 	}
@@ -188,6 +201,7 @@ func readHAProxyRows(r *csv.Reader, columns []string, isWanted func(name string)
 	for position := 1; ; position++ {
 		rec, err := r.Read()
 		if errors.Is(err, io.EOF) {
+			stats.linkPortBackends()
 			return stats, nil
 		}
 		if err != nil {
@@ -208,6 +222,16 @@ func readHAProxyRows(r *csv.Reader, columns []string, isWanted func(name string)
 		}
 		if secondReply {
 			proxy.frontendRow = 0
+		}
+	}
+}
+
+// linkPortBackends tells each backend which backends serve its further ports.
+func (s haproxyStats) linkPortBackends() {
+	for name, proxy := range s {
+		if service, port := cutPort(name); port != 0 && proxy.backend.exists() && s[service] != nil {
+			s[service].portBackends = append(s[service].portBackends, name)
+			slices.Sort(s[service].portBackends)
 		}
 	}
 }
@@ -290,6 +314,14 @@ func newHAProxyRow(rec []string, columns []string) (row haproxyRow, err error) {
 	c.status5xx = number("hrsp_5xx")
 	c.sessions = number("stot")
 	c.failed = number("econ") + number("eresp")
+	row.received = number("bout")
+	row.attempts = haproxyAttempts{
+		made: max(c.sessions, number("connect")+number("reuse")), opened: c.sessions,
+		retried: number("wretr") + number("wredis"), lost: number("econ"), failedChecks: number("chkfail"),
+	}
+	// The status of such a check is that of a refused one. Only HAProxy's description tells them apart.
+	checkFails := row.failing || strings.HasPrefix(row.status, "DOWN")
+	row.lacksSourcePorts = checkFails && c.sessions > 0 && strings.Contains(strings.ToLower(get("last_chk")), "source port")
 	if row.name != "BACKEND" {
 		c.sessions = subtractOrZero(c.sessions, number("wretr")) // a server's count includes retries
 	}

@@ -1,0 +1,126 @@
+package probe
+
+import (
+	"context"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// This file covers a service whose further ports each have a backend, as in the file of `rhid init`. Such a backend has the name of the
+// check's backend, a colon and the port, as in atm:8002. The service is healthy while any of its backends is, so that a dead port does not
+// take the others down.
+
+// haproxyPortsMaxAge is how soon a check that sends its own requests notices a new backend, if it cannot see the reload.
+const haproxyPortsMaxAge = 30 * time.Second
+
+// haproxyPortBackend is the backend of one port.
+type haproxyPortBackend struct {
+	*haproxyBackend
+
+	name string
+	port uint16 // 0 for the check's own backend
+}
+
+// cutPort splits the name of a port's backend. The port is 0 for any other name.
+func cutPort(backend string) (service string, port uint16) {
+	at := strings.LastIndexByte(backend, ':')
+	if at < 0 {
+		return backend, 0
+	}
+	number, err := strconv.ParseUint(backend[at+1:], 10, 16)
+	if err != nil || number == 0 {
+		return backend, 0
+	}
+	return backend[:at], uint16(number)
+}
+
+func isBackendOfPort(name, service string) bool {
+	base, port := cutPort(name)
+	return port != 0 && base == service
+}
+
+// haproxyPortNames has the names of the ports' backends, which a request at the socket must list.
+type haproxyPortNames struct {
+	names  []string
+	pid    int
+	readAt time.Time
+}
+
+// refreshPortNames asks HAProxy for its backends, if they may have changed.
+func (r *haproxyReader) refreshPortNames(ctx context.Context) {
+	known := &r.portNames
+	if !r.readsPorts || (known.pid == r.worker.pid && time.Since(known.readAt) < haproxyPortsMaxAge) {
+		return
+	}
+	s := r.askSocket(ctx, "show backend")
+	defer s.close()
+	answer := readAllStats(s, s.in)
+	if answer == nil {
+		return
+	}
+	known.names = slices.DeleteFunc(strings.Fields(string(answer)), func(name string) bool { return !isBackendOfPort(name, r.Backend) })
+	known.pid = r.worker.pid
+	known.readAt = time.Now()
+}
+
+// backendsOf returns the check's own backend, followed by those of the further ports.
+func (p *haproxyProbe) backendsOf(b *haproxyBackend) []haproxyPortBackend {
+	p.backends = append(p.backends[:0], haproxyPortBackend{haproxyBackend: b, name: p.haproxyReader.Backend})
+	if p.readsPorts {
+		p.backends = append(p.backends, b.ports...)
+	}
+	return p.backends
+}
+
+// serverGrade says how well a backend is supplied with servers. A higher grade is better.
+type serverGrade int
+
+const (
+	tooFewServers serverGrade = iota
+	uncheckedServers
+	onlyBackupServers
+	failingServers
+	workingServers
+)
+
+func (p *haproxyProbe) gradeServers(b *haproxyBackend) serverGrade {
+	trial := *b
+	trial.servers = slices.Clone(b.servers)
+	lacksServersWithout := func(isLeftOut func(*haproxyRow) bool) bool {
+		trial.assumeDown(isLeftOut)
+		return len(p.missingServers(&trial, &trial.sum)) > 0
+	}
+	switch {
+	case len(p.missingServers(b, &b.sum)) > 0:
+		return tooFewServers
+	case lacksServersWithout(func(s *haproxyRow) bool { return s.unchecked }):
+		return uncheckedServers
+	case trial.lostActiveServers():
+		return onlyBackupServers
+	case lacksServersWithout(func(s *haproxyRow) bool { return s.failing }):
+		return failingServers
+	default:
+		return workingServers
+	}
+}
+
+// judgeByBestPort gives the check's own backend, which is the first, the servers of the backend that is best supplied. It also records which
+// backends have no server.
+func (p *haproxyProbe) judgeByBestPort(backends []haproxyPortBackend) {
+	best, bestGrade := backends[0], tooFewServers
+	for _, backend := range backends {
+		grade := p.gradeServers(backend.haproxyBackend)
+		if grade > bestGrade {
+			best, bestGrade = backend, grade
+		}
+		if grade != uncheckedServers { // A reload of HAProxy repairs no server.
+			p.historyOf(backend.name).isDown = !backend.sum.up()
+		}
+	}
+	if best.port != 0 {
+		backends[0].servers = slices.Clone(best.servers)
+		backends[0].sum.status = best.sum.status
+	}
+}
