@@ -72,8 +72,13 @@ func TestInitWritesHAProxyForOSPF(t *testing.T) {
   bind 10.255.0.10:8011 transparent
   bind [fd00:255::10]:8001 transparent
   bind [fd00:255::10]:8011 transparent
+  use_backend atm:8011 if { dst_port 8011 }
   server atm-1 10.9.1.1 check port 8001 tcp-ut 30s
   server atm-2 [fd00:9::1] check port 8001 tcp-ut 30s
+
+backend atm:8011
+  server atm-1 10.9.1.1:8011 check tcp-ut 30s
+  server atm-2 [fd00:9::1]:8011 check tcp-ut 30s
 
 listen pos
   bind 10.255.0.20:8080 transparent

@@ -35,11 +35,25 @@ func (s Service) Binds() (binds []netip.AddrPort) {
 
 // ServerLines returns HAProxy's line for each server, for the nodes of a site. The other sites' servers are backups,
 // unless the site has none of its own.
-func (s Service) ServerLines(site string) (lines []string) {
+func (s Service) ServerLines(site string) []string { return s.ServerLinesOfPort(site, 0) }
+
+// FurtherPorts returns the ports that need a backend of their own: all but the first, if each reaches its own port of the servers.
+// One backend could check them all, but would then take a server out for every port when one dies.
+func (s Service) FurtherPorts() []uint16 {
+	if slices.ContainsFunc(s.Servers, func(server Server) bool { return server.Address.Port() == 0 }) {
+		return s.Ports[1:]
+	}
+	return nil
+}
+
+// ServerLinesOfPort is like ServerLines, for the backend of a further port. Port 0 stands for the service's own backend.
+func (s Service) ServerLinesOfPort(site string, port uint16) (lines []string) {
 	isLocal := func(server Server) bool { return server.Site == "" || server.Site == site }
 	for i, server := range s.Servers {
 		target := server.Address.String() + " check"
-		if server.Address.Port() == 0 { // HAProxy connects to the client's port, and must be told which port to check.
+		if port != 0 {
+			target = netip.AddrPortFrom(server.Address.Addr(), port).String() + " check"
+		} else if server.Address.Port() == 0 { // HAProxy connects to the client's port, and must be told which port to check.
 			target = fmt.Sprintf("%s check port %d", strings.TrimSuffix(server.Address.String(), ":0"), s.Ports[0])
 		}
 		line := fmt.Sprintf("server %s-%d %s tcp-ut 30s", s.Name, i+1, target)
