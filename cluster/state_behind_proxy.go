@@ -1,9 +1,14 @@
 package cluster
 
 import (
+	"fmt"
 	"slices"
+	"strings"
 	"time"
 )
+
+// MaxProxyFailures limits the length of ServiceState.BehindProxy, and with that the size of the gossip.
+const MaxProxyFailures = 8
 
 // ProxyFailure says that the sender's proxy accepts clients, and cannot connect them to a server (an observation).
 type ProxyFailure struct {
@@ -32,6 +37,23 @@ const (
 	// ProxyLacksSourcePorts means that the proxy's host has no free source port for a connection to a server.
 	ProxyLacksSourcePorts ProxyFailureCause = "source-ports"
 )
+
+// String returns, for example, "the proxy cannot connect the clients of port 443 to web-1 (10.9.1.1:8443), although its checks pass".
+func (f ProxyFailure) String() string {
+	clients := "its clients"
+	if len(f.Ports) > 0 {
+		numbers := strings.Fields(strings.Trim(fmt.Sprint(f.Ports), "[]"))
+		clients = "the clients of port " + strings.Join(numbers, " or ")
+	}
+	switch f.Cause {
+	case ProxyLacksServers:
+		return fmt.Sprintf("the proxy has no server for %s: it cannot use %s", clients, f.Servers)
+	case ProxyLacksSourcePorts:
+		return fmt.Sprintf("the proxy has run out of source ports, and cannot connect %s to %s", clients, f.Servers)
+	default:
+		return fmt.Sprintf("the proxy cannot connect %s to %s, although its checks pass", clients, f.Servers)
+	}
+}
 
 // FailsBehindProxy reports whether the sender has clients that fail behind its proxy, and since when, by the sender's wall clock. A node
 // that is handing the service over does not count, because new clients go to its successor.

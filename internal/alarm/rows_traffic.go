@@ -198,7 +198,7 @@ func trafficRows() []Row {
 
 // failingClientVariants returns the advice for each way in which clients fail at a node.
 func failingClientVariants() []Variant {
-	return []Variant{
+	return append([]Variant{
 		hostFirewallVariant(),
 		routersVariant(),
 		{
@@ -237,7 +237,7 @@ func failingClientVariants() []Variant {
 			Chinese: "UDP 服务器用主机自己的地址应答，客户端会丢弃这样的应答。请把它绑定到 VIP，或让它用被请求的地址应答。" +
 				"Unbound 需设置 `interface-automatic: yes`。",
 		},
-	}
+	}, behindProxyVariants()...)
 }
 
 func hostFirewallVariant() Variant {

@@ -58,6 +58,8 @@ func signText(sign control.Sign) string {
 		control.SignConntrackFull:   "the conntrack table is full",
 		control.SignUnsteadyRouters: "the routers keep failing",
 		control.SignUnsteadyServers: "the servers keep failing",
+
+		control.SignServersFailClients: "the servers fail the clients",
 	}
 	return cmp.Or(texts[sign], string(sign))
 }

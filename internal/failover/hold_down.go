@@ -51,7 +51,8 @@ func (s *service) awaitsEarlierFailback(asked bool) bool {
 	for peer := range s.view.Node.LivePeers {
 		comesFirst := s.view.SameScope(peer) && slices.Contains(s.earlierNodes(), peer.Name)
 		state := peer.Service(s.view.Name)
-		if comesFirst && (state.Blocked || slices.Contains(endedByFailback, state.Code)) {
+		leftWithSite := state.OnBackups && !s.view.Node.IsRemote(peer.Name) // It may have given way for the same servers as this node.
+		if comesFirst && (state.Blocked || leftWithSite || slices.Contains(endedByFailback, state.Code)) {
 			return s.view.Within(s.failbackAskedAt, timing.Rejoin)
 		}
 	}

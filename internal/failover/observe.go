@@ -42,6 +42,7 @@ func (s *service) observe(shared *surroundings) {
 
 	// 2. Record whether this node's own route is in the routers.
 	s.updateExport()
+	s.view.TrackSince(&s.behindProxy.announcingSince, s.act.Announcing())
 
 	// 3. Take the operator's new commands.
 	asked := s.applyCommands()
@@ -119,7 +120,7 @@ func (s *service) applyCommands() override.Requests {
 func (s *service) updateFitness(network evidence.Summary, shared *surroundings) {
 	shift := s.plan.Shift
 	exit := s.exitedProxy()
-	backups := s.yieldsOnBackups()
+	backups := cmp.Or(s.yieldsOnBackups(), s.yieldsForFailingClients())
 	in := fitness.Input{
 		Announcing:        s.act.Announcing(),
 		Shifting:          shift != nil,

@@ -229,6 +229,7 @@ func (s *service) awaitsFailbackOfSite() bool {
 	servers := &s.servers
 	servesElsewhere := func(peer *cluster.NodeView) bool { return peer.Liveness == cluster.Alive && !s.view.SameScope(peer) }
 	hasLeft := s.act.Verdict != services.Announce && slices.ContainsFunc(s.view.Announcers(), servesElsewhere)
-	servers.awaitsFailback = hasLeft && (servers.yields || (servers.awaitsFailback && s.state.Fitness < services.Ready))
+	yields := servers.yields || s.behindProxy.yieldsFor != ""
+	servers.awaitsFailback = hasLeft && (yields || (servers.awaitsFailback && s.state.Fitness < services.Ready))
 	return servers.awaitsFailback
 }

@@ -27,6 +27,7 @@ func (e *Engine) trackAlarms(s *service) {
 	own.LANFault = s.evidence.LANFault()
 	s.alarms.TrackSymptoms(&s.view, &own, s.evidence.OwnPaths)
 	s.alarms.TrackPartialLoss(&s.view)
+	s.alarms.TrackBehindProxy(&s.view)
 	s.alarms.RecordProbes(&s.view, alarms.Probes{
 		Paths:       s.evidence.OwnPaths,
 		Unexplained: !s.view.Remote && s.evidence.HasUnexplainedLoss(),
@@ -126,6 +127,8 @@ func (s *service) status(drills *drill.Runner) status.Service {
 	case !out.Degraded.IsZero():
 	case s.servers.yields:
 		out.Degraded, out.Outcome.Detail = s.servers.unsteadySince, unsteadyServers
+	case s.behindProxy.yieldsFor != "":
+		out.Degraded, out.Outcome.Detail = s.behindProxy.yieldsSince, s.behindProxy.yieldsFor
 	case !s.routeUnsteadySince.IsZero():
 		out.Degraded, out.Outcome.Detail = s.routeUnsteadySince, unsteadyRoute
 	}
@@ -134,6 +137,7 @@ func (s *service) status(drills *drill.Runner) status.Service {
 	out.ClientsSince = s.alarms.ClientsSince
 	out.LANFaultAt = s.alarms.LANFaultAt
 	out.PartialLoss = s.alarms.PartialLoss
+	out.BehindProxy = s.alarms.BehindProxy
 	out.Tried = s.evidence.TriedPlaces()
 	out.NeverReached = s.evidence.NeverReached()
 	out.PathFilter = s.evidence.PathFilter()

@@ -34,7 +34,7 @@ func (s *Snapshot) Raised() []control.Alarm {
 			out = append(out, s.awaitRouters(r, s.awaitFailover(r, s.pathAlarms(r)))...)
 			out = append(out, s.blockedStandbyAlarms(r)...)
 		}
-		out = s.withPathFilter(r, out)
+		out = withFailuresBehindProxy(r, s.withPathFilter(r, out))
 	}
 	s.blameProxies(out)
 	s.blameRouters(out)

@@ -29,6 +29,9 @@ func (s *Snapshot) reports(r *Service) delivery.Reports {
 	}
 	own := delivery.Witness{Name: s.Model.Self.Name, Site: s.Model.Self.Site}
 	own.State = cluster.ServiceState{State: r.State, SpotChecks: r.SpotChecks}
+	if r.BehindProxy.GoesOn() {
+		own.State.BehindProxy = r.BehindProxy.Failures
+	}
 	own.State.Announcing = r.Act.Announcing()
 	return delivery.OfSingleNode(r.Model, &own)
 }

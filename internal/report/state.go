@@ -72,6 +72,12 @@ func (s *Snapshot) assess(r *Service, paths control.Paths, holders []control.Hol
 		for _, h := range holders {
 			evidence[0].Nodes = append(evidence[0].Nodes, h.Node)
 		}
+		if behind := &r.BehindProxy; behind.GoesOn() {
+			evidence[0] = control.Evidence{
+				State: delivery.DownIf(len(holders) == 1 && !behind.Failures[0].Partial), Basis: control.BasisClientsFail,
+				Cause: alarm.Cause(behind.Failures[0].Cause), Nodes: []string{behind.Node},
+			}
+		}
 	}
 	if state, basis := s.overallEvidence(r, holders); state != "" {
 		for i, e := range evidence {
@@ -203,6 +209,7 @@ func (s *Snapshot) failingSince(r *Service) time.Time {
 // clientsFailSince returns since when probes or clients show a service to fail, or zero.
 func (s *Snapshot) clientsFailSince(r *Service) time.Time {
 	since := timing.Earliest(timing.Earliest(r.Unreachable, r.ClientsSince), r.PartialLoss.Since)
+	since = timing.Earliest(since, s.failsBehindProxySince(r))
 	if !r.ClientsSince.IsZero() { // A spot check says for how long the clients had failed when it found them failing.
 		for _, w := range s.reports(r).Live {
 			for _, check := range w.State.SpotChecks {

@@ -180,6 +180,12 @@ func describeCause(cause alarm.Cause, separator string) string {
 		return separator + "its link loses some flows"
 	case alarm.CauseConntrackFull:
 		return separator + "its conntrack table is full"
+	case alarm.CauseServersFailClients:
+		return separator + "the proxy cannot connect them to a server"
+	case alarm.CausePortWithoutServers:
+		return separator + "the proxy has no server for that port"
+	case alarm.CauseSourcePorts:
+		return separator + "the proxy has run out of source ports"
 	case alarm.CauseFull:
 		return separator + "the proxy is full"
 	default:

@@ -48,4 +48,6 @@ const (
 	SignConntrackFull   Sign = "conntrack-full"   // The host's table of tracked connections is full.
 	SignUnsteadyRouters Sign = "unsteady-routers" // The routers of a LAN keep failing.
 	SignUnsteadyServers Sign = "unsteady-servers" // The proxy keeps losing its active servers.
+
+	SignServersFailClients Sign = "servers-fail-clients" // The servers pass the proxy's checks, and fail its clients.
 )

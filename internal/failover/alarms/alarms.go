@@ -53,6 +53,7 @@ type Service struct {
 	RefusedSince  time.Time // when a closed port began to refuse some node's service probes
 
 	PartialLoss status.PartialLoss
+	BehindProxy status.BehindProxy
 
 	SteppedDownSince time.Time // when some node stepped down
 	UndoneSince      time.Time // when some node took the service back after a failed move

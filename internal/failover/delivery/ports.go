@@ -142,6 +142,9 @@ func (v *siteView) judge(p port) control.Evidence {
 		failure.State = DownIf(!servedElsewhere && !servedAtOtherPort)
 		return failure
 	}
+	if failure := v.failingBehindProxy(p, success.Nodes); failure.Nodes != nil {
+		return failure
+	}
 	if v.isUnreachable(p) {
 		return control.Evidence{State: DownIf(success.Nodes == nil), Basis: control.BasisProbesLost}
 	}
@@ -149,7 +152,7 @@ func (v *siteView) judge(p port) control.Evidence {
 		return evidenceOfLoss(v.partialLoss)
 	}
 	if success.Nodes != nil {
-		success.Incomplete = v.mayFailElsewhere(p)
+		success.Incomplete = v.mayFailElsewhere(p) || v.isLeavingFailedServers()
 		return success
 	}
 	if failure := v.silentFailure(p); failure.State != "" {

@@ -151,7 +151,7 @@ func (s *Service) TriedPlaces() (places []control.TriedPlace) {
 // ForgetAttempts takes an operator's word that every place may be tried again, and that the line between the sites is steady. It reports
 // whether this node had been ruled out.
 func (s *Service) ForgetAttempts() (wasRuledOut bool) {
-	wasRuledOut = s.IsRuledOut()
+	wasRuledOut = s.IsRuledOut() || s.behindProxy.leftSiteFor != ""
 	s.attempts = nil
 	s.cutOffs = cutOffs{}
 	return wasRuledOut

@@ -41,6 +41,8 @@ type Service struct {
 	diversions diversions
 	cutOffs    cutOffs
 
+	behindProxy behindProxy
+
 	lanFault         cluster.LANFault
 	lanGaps          timing.Gaps
 	isInLANGapNow    bool
@@ -79,7 +81,10 @@ type judge struct {
 
 // NewService returns a service of which nothing is known.
 func NewService(v *view.Service, net *observed.Network) Service {
-	return Service{view: v, net: net, facts: observed.NewService(v, net), peerVerdicts: map[string]*peerVerdict{}}
+	return Service{
+		view: v, net: net, facts: observed.NewService(v, net), peerVerdicts: map[string]*peerVerdict{},
+		behindProxy: behindProxy{failingSince: map[string]time.Time{}},
+	}
 }
 
 // Paths has the facts and conclusions about VIPs. They are kept across a reload, even one that moves a VIP to another service.
@@ -179,6 +184,7 @@ func (s *Service) Update(own *Own) Summary {
 	j.judgeSYNProxy() // step 2
 	s.facts.LearnPortHistory(own.Act.Verdict == services.Announce)
 
+	s.trackFailingServers()
 	s.endAttempts()
 	for _, vip := range s.view.VIPs() {
 		j.judgeVIP(vip) // step 3

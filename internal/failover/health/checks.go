@@ -45,6 +45,10 @@ type check struct {
 	proxy            bool          // the check queries this host's HAProxy on its socket
 	noAnswer         bool          // the run that caused the last change timed out, was refused, or had a network error
 	period           time.Duration // the longest time between two results while the check fails but is not down yet
+
+	watchesClients   bool // the check reads a proxy's counters
+	clientFailures   *checks.ClientFailures
+	clientsFailSince time.Time // when the first of clientFailures began
 }
 
 // NewChecks returns checks that are empty until Configure.
@@ -61,6 +65,7 @@ func (c *Checks) Configure() {
 	for i := range m.Specs {
 		spec := &m.Specs[i]
 		current := &check{name: spec.Name, proxy: spec.Type == "haproxy" && spec.Target == ""}
+		current.watchesClients = spec.Type == "haproxy"
 		current.period = spec.Timing.FastInterval + spec.Timing.Jitter + spec.Timing.Timeout
 		if old := oldChecks[spec.ID]; old != nil {
 			current.Check = old.Check
@@ -70,6 +75,8 @@ func (c *Checks) Configure() {
 			current.timedOut = old.timedOut
 			current.noAnswer = old.noAnswer
 			current.byProxy = old.byProxy
+			current.clientFailures = old.clientFailures
+			current.clientsFailSince = old.clientsFailSince
 			current.allServersSilent = old.allServersSilent
 		} else if spec.Passive { // a passive check sends no event until it has seen traffic
 			current.Check = status.Check{State: checks.Abstains, Detail: "no evidence yet"}
@@ -99,7 +106,8 @@ func (c *Checks) Configure() {
 // Apply takes a check's new state, and returns the services that use the check.
 func (c *Checks) Apply(event checks.Event) []string {
 	current := c.byID[event.ID]
-	if current != nil && current.differsOnlyInFailingServers(status.CheckOf(event)) {
+	clientsChanged := current != nil && current.noteClientFailures(&event)
+	if current != nil && current.differsOnlyBehindProxy(status.CheckOf(event), clientsChanged) {
 		current.ServersFailing = event.ServersFailing
 		return current.users
 	}
@@ -118,10 +126,10 @@ func (c *Checks) Apply(event checks.Event) []string {
 	return current.users
 }
 
-// differsOnlyInFailingServers reports whether a proxy has only begun or ceased to count failed checks of its servers.
+// differsOnlyBehindProxy reports whether a proxy has only begun or ceased to count failed checks of its servers, or failed clients.
 // That is no change of the health check, so it is not worth a record in the journal.
-func (c *check) differsOnlyInFailingServers(next status.Check) bool {
-	differs := next.ServersFailing != c.ServersFailing
+func (c *check) differsOnlyBehindProxy(next status.Check, clientsChanged bool) bool {
+	differs := clientsChanged || next.ServersFailing != c.ServersFailing
 	next.ServersFailing = c.ServersFailing
 	next.Detail = c.Detail
 	return differs && next == c.Check

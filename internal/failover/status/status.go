@@ -58,6 +58,7 @@ type Service struct {
 	UndoneSince       time.Time // when some node took the service back, because clients failed at its successor
 
 	PartialLoss PartialLoss
+	BehindProxy BehindProxy
 	Tried       []control.TriedPlace // the record of attempts
 
 	// NeverReached lists the VIPs whose path probes from this node are lost, and are not known to have ever passed.
@@ -148,6 +149,18 @@ func CheckOf(e checks.Event) Check {
 	}
 	return c
 }
+
+// BehindProxy is a time in which clients fail behind the proxy of some announcer. The zero value means that they do not.
+type BehindProxy struct {
+	Node     string
+	Failures []cluster.ProxyFailure
+	Since    time.Time
+	Lasts    bool      // It has gone on for long enough to raise an alarm.
+	PausedAt time.Time // when the failures ended, if only the alarm remains
+}
+
+// GoesOn reports whether clients fail now.
+func (b *BehindProxy) GoesOn() bool { return b.Node != "" && b.PausedAt.IsZero() }
 
 // GroupFault is a health check of a group of services that is down or degraded on this node.
 type GroupFault struct {

@@ -173,6 +173,8 @@ func (s *Script) act(verb string, a *action) {
 		a.during(func(on bool) { each(hosts, func(h *Host) { w.SetWrongSignal(h, "vip-routes", on) }) })
 	case "exit-proxy", "lose-servers", "hang-servers", "stall-health-page", "slow-proxy":
 		s.actOnProxy(verb, a)
+	case "fail-behind-proxy":
+		s.actBehindProxy(a)
 	case "flap":
 		s.actOnFlap(a)
 	default:

@@ -189,7 +189,7 @@ func (c *client) servedBy(h *Host) bool {
 	if h == nil || !c.vip.w.Healthy(h, c.vip.Service) || c.lacksWayBack() || c.lacksGatewayAt(h) || c.isLostBefore(h) {
 		return false
 	}
-	return c.admittedBy(h) && h.BlackHoles.listens(c.port)
+	return c.admittedBy(h) && h.BlackHoles.listens(c.port) && !h.servers.behind.fails(c, h)
 }
 
 // lacksWayBack reports that no host's answer gets to this client.
@@ -267,6 +267,7 @@ func (c *client) send(now time.Time) {
 		c.reset()
 	}
 	c.captureSend(now)
+	c.countAtProxy(now)
 	if c.server == nil {
 		c.failing = true
 		return
@@ -300,6 +301,9 @@ func (w *World) takeResets(service string) (resets int) {
 // server returns the host that accepts a branch's new connections on every port, or nil.
 func (v *VIP) server(p path) *Host {
 	if h := v.arrival(p.branch, p.flow); h != nil && v.w.Healthy(h, v.Service) && !v.blackHolesAt(h).harmsClients() && !v.w.lacksGateway(h) {
+		if h.servers.behind.isFaulty() {
+			return nil
+		}
 		return h
 	}
 	return nil

@@ -359,6 +359,7 @@ func (n *node) reportChecks() {
 			Result:         checks.Result{Confirmed: lacksServers, AllServersSilent: lacksServers && n.servers.reported == silentServers},
 			ServersFailing: state == checks.Up && n.servers.reported == failingServers,
 			ProgramIsGone:  n.proxy != proxyRuns,
+			ClientFailures: n.servers.behind.reported[s.Name],
 		})
 		events = append(events, n.groupCheckResults(s)...)
 	}

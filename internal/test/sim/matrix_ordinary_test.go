@@ -34,6 +34,7 @@ func ordinaryEvents(nodes []string) []ordinaryEvent {
 		{name: "health-page-stalls@all", actions: "stall-health-page all 12s"}, // The proxy's first check of a busy server takes 8 s.
 		{name: "scanners@all", actions: "strangers scanners\nwait 60s\nundo strangers scanners"},
 		{name: "clients-vanish@wan", actions: "lose-way-back 9s"},
+		{name: "servers-restart-unchecked@all", actions: "fail-behind-proxy refused all 1500ms"}, // The clients' retries succeed.
 		{name: "clients-reconnect@a1", actions: "black-hole full a1\nwait 1500ms\nundo black-hole full a1"},
 	}
 	for _, gap := range []string{"600ms", "800ms", "1s"} {

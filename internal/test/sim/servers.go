@@ -38,13 +38,17 @@ type proxyServers struct {
 	checked  serverState // what the proxy's checks meet now
 	reported serverState // what the health check has last found
 	checkDue time.Time
+
+	behind behindProxy
 }
 
 func (s *proxyServers) failClients() bool {
 	return s.state == noServers || (s.hang && s.reported != onlyBackups)
 }
 
-func (s *proxyServers) hasFault() bool { return s.state != allServers || s.hang }
+func (s *proxyServers) hasFault() bool {
+	return s.state != allServers || s.hang || s.behind.fault != noProxyFault
+}
 
 // LoseServers fails the servers behind the proxy of all a host's services, or repairs them. The backup servers may stay up.
 func (w *World) LoseServers(h *Host, keepsBackups, loses bool) {
@@ -113,5 +117,5 @@ func (w *World) yieldsOnBackups(h *Host, service string) bool {
 	hasServers := func(other *Host) bool {
 		return !other.servers.hasFault() && w.Able(other, service) && !w.isDrained(other, service)
 	}
-	return (h.servers.state == onlyBackups || h.servers.hang) && slices.ContainsFunc(w.Hosts, hasServers)
+	return h.servers.hasFault() && h.servers.state != noServers && slices.ContainsFunc(w.Hosts, hasServers)
 }

@@ -345,7 +345,7 @@ func (w *World) Healthy(h *Host, service string) bool {
 
 // works reports that a host serves every client that the routers send to it.
 func (w *World) works(h *Host, service string) bool {
-	return w.Healthy(h, service) && !h.BlackHoles.harmsClients() && !h.linkSilent() && !w.lacksGateway(h)
+	return w.Healthy(h, service) && !h.BlackHoles.harmsClients() && !h.linkSilent() && !w.lacksGateway(h) && !h.servers.behind.isFaulty()
 }
 
 // canServe reports that a host could announce a healthy service, whatever becomes of its clients' packets.
