@@ -74,6 +74,7 @@ func (d *deployment) runWeek() {
 
 	d.step("a proxy dies", d.killProxy)
 	d.step("a server dies", d.loseServer)
+	d.step("the counters of the proxies have an ordinary day", d.stirCounters)
 	d.step("a busy server is deleted from the files", d.removeBusyServer)
 	d.step("replace a server", d.replaceServer)
 	d.step("release the application", d.releaseApplication)

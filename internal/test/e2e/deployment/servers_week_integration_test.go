@@ -4,6 +4,8 @@ package deployment
 
 import (
 	"fmt"
+	"net"
+	"net/netip"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -108,6 +110,31 @@ func (d *deployment) restartServers(addresses string, reconnect func()) {
 	reconnect()
 	time.Sleep(restartTime)
 	onEachNode("delete table ip restart")
+}
+
+// stirCounters does what raises or resets HAProxy's counters without failing a client. One of atm's two servers in Beijing refuses new
+// connections, clients reset theirs, and the proxies are reloaded.
+func (d *deployment) stirCounters() {
+	began := time.Now()
+	d.Lab.Node(atm.main).Must("nft", "table ip dead { chain input { type filter hook input priority -1; "+
+		"ip daddr 10.9.1.11 tcp dport 9000 tcp flags syn reject with tcp reset; }; }")
+	for _, node := range d.nodes() {
+		for range 100 {
+			conn, err := d.Lab.Node(d.branches[0]).Dial(netip.MustParseAddrPort(atm.address()), attemptTime)
+			if err != nil {
+				d.T.Fatal(err)
+			}
+			_ = conn.(*net.TCPConn).SetLinger(0)
+			conn.Close()
+		}
+		d.Must(node, "systemctl reload haproxy")
+	}
+	time.Sleep(pageWait - time.Since(began))
+	d.Lab.Node(atm.main).Must("nft", "delete table ip dead")
+	const query = `promtool query instant http://localhost:9090 'max_over_time(rhid_service_state{state=~"down|degraded"}[%.0fs]) > 0'`
+	if states := d.Must(monitorHost, fmt.Sprintf(query, time.Since(began).Seconds())); strings.TrimSpace(states) != "" {
+		d.T.Errorf("a service has not stayed up:\n%s", states)
+	}
 }
 
 // removeBusyServer deletes a server from the files while it has terminals, which HAProxy's old worker keeps.
