@@ -83,7 +83,8 @@ func TestHAProxyFindsFailingClients(t *testing.T) {
 			return found
 		}
 
-		if got := await("a dead first port", watch("first"))[0]; got.Cause != checks.PortLacksServers || !slices.Equal(got.OtherPorts, []uint16{8004}) {
+		got := await("a dead first port", watch("first"))[0]
+		if got.Cause != checks.PortLacksServers || !slices.Equal(got.OtherPorts, []uint16{8004}) {
 			t.Errorf("a dead first port: %+v", got)
 		}
 		if got := await("a dead second port", watch("second"))[0]; got.Cause != checks.PortLacksServers || got.Port != 8006 {
@@ -112,7 +113,8 @@ func TestHAProxyFindsFailingClients(t *testing.T) {
 			time.Sleep(50 * time.Millisecond) // HAProxy checks the server for the first time.
 		}
 		connect("127.0.0.1:8001")
-		if got := await("one refused client", refused)[0]; got.Cause != checks.ServersFailClients || !strings.Contains(got.Servers, "one (127.0.0.1:9100)") {
+		got = await("one refused client", refused)[0]
+		if got.Cause != checks.ServersFailClients || !strings.Contains(got.Servers, "one (127.0.0.1:9100)") {
 			t.Errorf("one refused client: %+v", got)
 		}
 	})

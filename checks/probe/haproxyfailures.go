@@ -137,8 +137,8 @@ func describeServers(backend string, names []string, addresses map[[2]string]str
 	return strings.Join(parts, ", ")
 }
 
-// excuseLackOfSourcePorts counts a server as up if its checks fail only because the clients have used up this host's source ports. That load
-// would follow the service, and take it from node to node.
+// excuseLackOfSourcePorts counts a server as up if its checks fail only because the clients have used up this host's source ports. That
+// load would follow the service, and take it from node to node.
 func (b *haproxyBackend) excuseLackOfSourcePorts() {
 	for i := range b.servers {
 		if row := &b.servers[i]; row.lacksSourcePorts {

@@ -106,8 +106,8 @@ func (p *haproxyProbe) gradeServers(b *haproxyBackend) serverGrade {
 	}
 }
 
-// judgeByBestPort gives the check's own backend, which is the first, the servers of the backend that is best supplied. It also records which
-// backends have no server.
+// judgeByBestPort gives the check's own backend, which is the first, the servers of the backend that is best supplied. It also records
+// which backends have no server.
 func (p *haproxyProbe) judgeByBestPort(backends []haproxyPortBackend) {
 	best, bestGrade := backends[0], tooFewServers
 	for _, backend := range backends {

@@ -16,9 +16,9 @@ import (
 
 // TrackBehindProxy decides when clients that fail behind a proxy raise an alarm that pages the operator.
 //
-// The alarm is raised when some announcer has reported such clients for ProxyFailureLasts (2 s), whether or not the service may move. It ends
-// ProxyFailurePause (2.5 s) after the last report, in which the next node notices the same failure. A lack of source ports comes in bursts,
-// so its alarm stays for SourcePortsPause (10 s).
+// The alarm is raised when some announcer has reported such clients for ProxyFailureLasts (2 s), whether or not the service may move. It
+// ends ProxyFailurePause (2.5 s) after the last report, in which the next node notices the same failure. A lack of source ports comes in
+// bursts, so its alarm stays for SourcePortsPause (10 s).
 //
 // Without this rule, nobody would be paged while the probes pass and every client fails.
 //

@@ -8,8 +8,8 @@ import (
 	"rhid/internal/api/control"
 )
 
-// failingBehindProxy returns the evidence that a proxy accepts the clients of a port, and cannot connect them to a server. Nodes is empty if
-// there is no such evidence. The argument `working` has the nodes at which the port seems to work, which a handshake is enough for.
+// failingBehindProxy returns the evidence that a proxy accepts the clients of a port, and cannot connect them to a server. Nodes is empty
+// if there is no such evidence. The argument `working` has the nodes at which the port seems to work, which a handshake is enough for.
 func (v *siteView) failingBehindProxy(p port, working []string) control.Evidence {
 	e := control.Evidence{Basis: control.BasisClientsFail}
 	someAreServed := false

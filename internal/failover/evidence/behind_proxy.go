@@ -58,10 +58,10 @@ func (s *Service) behindProxyWait() time.Duration {
 
 // ServersFailClients decides when a site gives way because its servers pass their checks, and fail the clients.
 //
-// Only a node with clients can see that, and its site peers use the same servers. So when an announcer has reported it for 3 s, all nodes of
-// its site give way, if mayMoveFor allows an attempt in another site. The announcer goes last, so that no site peer is elected in its place.
-// They give way until the record of attempts forgets the site, because nothing shows a repair to a node without clients. The result is the
-// failure, or "".
+// Only a node with clients can see that, and its site peers use the same servers. So when an announcer has reported it for 3 s, all nodes
+// of its site give way, if mayMoveFor allows an attempt in another site. The announcer goes last, so that no site peer is elected in its
+// place. They give way until the record of attempts forgets the site, because nothing shows a repair to a node without clients. The result
+// is the failure, or "".
 //
 // Without this rule, every client would fail beside a healthy site, or the service would wander between the nodes of one site.
 //
@@ -92,8 +92,8 @@ func (s *Service) hasWillingSitePeer() bool {
 
 // PortLacksServers decides when a node gives way because its proxy has no server for one of the service's ports.
 //
-// A node gives way when a fit node has had servers for more ports for 3 s, by when all proxies have noticed a fault that they share. A standby
-// does not wait if the announcer has given way. A port that is dead at every node moves nothing. The result is the failure, or "".
+// A node gives way when a fit node has had servers for more ports for 3 s, by when all proxies have noticed a fault that they share. A
+// standby does not wait if the announcer has given way. A port that is dead at every node moves nothing. The result is the failure, or "".
 //
 // Without this rule, the clients of that port would fail beside a site that could serve them.
 //
