@@ -119,6 +119,13 @@ linters:
           allow: [rhid/internal/failover/timing, rhid/internal/failover/rank, rhid/internal/sys] # sys comes with the gossip types
           deny:
             - {pkg: rhid/internal, desc: "the next state depends on the input alone"}
+        downtime:
+          files: ["${config-path}/internal/failover/downtime/**"]
+          list-mode: lax
+          allow: [rhid/internal/failover/delivery, rhid/internal/failover/flowloss, rhid/internal/failover/observed,
+            rhid/internal/failover/status, rhid/internal/failover/timing, rhid/internal/failover/view]
+          deny:
+            - {pkg: rhid/internal/failover, desc: "the account reads what was observed, so that no rule about moves can silence a page"}
         report:
           files: ["${config-path}/internal/report/**"]
           deny:

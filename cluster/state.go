@@ -107,6 +107,8 @@ type ServiceState struct {
 	Unprobed bool `json:"unprobed,omitempty"`
 	// ConntrackFull means that the sender's table of tracked connections is full (an observation).
 	ConntrackFull bool `json:"conntrack_full,omitempty"`
+	// LastOutage is the latest brief outage that the sender has seen (an observation). Each node misses some, so they share them.
+	LastOutage BriefOutage `json:"last_outage,omitzero"`
 	// Refused is the sender's verdict that its routers did not use its route when it last announced the service.
 	Refused bool `json:"refused,omitempty"`
 	// Undelivered means that no router has received the sender's BGP route (an observation). So the route is really
@@ -138,6 +140,12 @@ type ServiceState struct {
 	HandoverDetail string `json:"handover_detail,omitempty"`
 	// HandoverSince is when the handover state began, by the sender's wall clock. It is for display only.
 	HandoverSince time.Time `json:"handover_since,omitzero"`
+}
+
+// BriefOutage is gossiped at the moment when a brief outage ends.
+type BriefOutage struct {
+	Number       uint32 `json:"number"` // It rises with each outage.
+	Milliseconds uint32 `json:"ms"`
 }
 
 // IsExported reports whether the node announces the service and a router has its route. Unlike the

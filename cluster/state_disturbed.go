@@ -9,8 +9,8 @@ import (
 	"rhid/services"
 )
 
-// disturbed reports whether the sender shows a handover, a failed move or failing probes for the service.
-func (s ServiceState) disturbed() bool {
+// IsDisturbed reports whether the sender shows a handover, a failed move or failing probes for the service.
+func (s ServiceState) IsDisturbed() bool {
 	troubled := func(p Path) bool {
 		return p.Unreachable || p.Filtered || p.Service == ServiceRefused || p.Survey.IsLossy()
 	}
@@ -28,7 +28,7 @@ type disturbedIndex struct {
 func (x *disturbedIndex) of(services iter.Seq2[string, ServiceState]) []string {
 	x.once.Do(func() {
 		for name, s := range services {
-			if s.disturbed() {
+			if s.IsDisturbed() {
 				x.names = append(x.names, name)
 			}
 		}
@@ -46,7 +46,7 @@ func (v *View) DisturbedServices() map[string]bool {
 	for i := range v.Nodes {
 		n := &v.Nodes[i]
 		for _, name := range n.maybeDisturbed() {
-			if n.Service(name).disturbed() {
+			if n.Service(name).IsDisturbed() {
 				disturbed[name] = true
 			}
 		}

@@ -278,9 +278,9 @@ func flappingVariant() Variant {
 	return Variant{
 		Cause: CauseFlapping, Grade: GradeProblem, Command: explainService,
 		English: "The service fails for a few seconds again and again, and no move has cured that. `rhid audit show` lists the times. " +
-			"Ask the network team to look for a link, a VRRP gateway or a routing session that flaps at those times.",
+			"Look for a proxy or server that restarts at those times, and ask the network team for a link, gateway or session that flaps.",
 		Chinese: "服务反复中断数秒，切换未能解决。`rhid audit show` 会列出各次的时间。" +
-			"请网络团队查找在这些时间发生抖动的链路、VRRP 网关或路由会话。",
+			"请检查这些时间是否有代理或服务器重启，并请网络团队查找发生抖动的链路、网关或会话。",
 	}
 }
 

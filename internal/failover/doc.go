@@ -15,8 +15,8 @@
 // Three values have one owner each: the rank (package rank), the term (package term) and the hold-down (package fitness). A rule that wants
 // to change such a value gives the owner its reason.
 //
-// The packages drill, shift, retention, dns, override and alarms each add at most one call before the election and one after it. No stage
-// can reach the Engine: the stages read package view, and ask package timing for the time.
+// The packages drill, shift, retention, dns, override, alarms and downtime each add at most one call before the election and one after it.
+// No stage can reach the Engine: the stages read package view, and ask package timing for the time.
 //
 // # Where to start
 //

@@ -71,7 +71,7 @@ func (s *service) leavesClientsToPeer() bool {
 // health checks. The route stays there when the first proxy returns. A proxy that has returned counts after Rejoin (3 s), so that proxies
 // which restart together move nothing. The election makes the choice, from the two fields that are set here.
 //
-// Without this rule, a dead proxy would keep the clients of a working backend, because the health check of another backend fails everywhere.
+// Without this rule, a dead proxy would keep the clients of a working backend, because the check of another backend fails everywhere.
 //
 // Script: last-route-leaves-dead-proxy.
 func (s *service) describeProxy(state *services.State, in *fitness.Input) {

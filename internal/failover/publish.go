@@ -103,6 +103,7 @@ func (s *service) published(phase Phase) cluster.ServiceState {
 	state.UnsteadyServers = s.evidence.HasUnsteadyServers()
 	state.BehindProxy = s.health.FailuresBehindProxy(s.behindProxy.announcingSince)
 	state.ConntrackFull = s.evidence.ConntrackIsFull()
+	state.LastOutage = s.downtime.Published()
 	state.Paths, state.Misses = s.evidence.Published()
 	if state.Handover != cluster.HandoverNone {
 		state.HandoverDetail = s.plan.Reason.Evidence

@@ -1,15 +1,18 @@
 package failover
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
 	"maps"
 	"slices"
 	"time"
 
+	"rhid/checks"
 	"rhid/cluster"
 	"rhid/internal/api/control"
 	"rhid/internal/failover/alarms"
+	"rhid/internal/failover/downtime"
 	"rhid/internal/failover/drill"
 	"rhid/internal/failover/observed"
 	"rhid/internal/failover/status"
@@ -28,18 +31,32 @@ func (e *Engine) trackAlarms(s *service) {
 	s.alarms.TrackSymptoms(&s.view, &own, s.evidence.OwnPaths)
 	s.alarms.TrackPartialLoss(&s.view)
 	s.alarms.TrackBehindProxy(&s.view)
-	s.alarms.RecordProbes(&s.view, alarms.Probes{
-		Paths:       s.evidence.OwnPaths,
-		Unexplained: !s.view.Remote && s.evidence.HasUnexplainedLoss(),
-		OwnFault:    s.contact.absence.ongoing || s.servesClients() || s.evidence.HadLineGap(),
-		Returning:   s.returnsUnheard(),
-	})
-	s.gateway.Record(&s.view, s.view.Model.Conf.Scope == "site" && s.evidence.LacksGateway(), s.servesClients())
 	s.alarms.TrackShortage(&s.view, &current, e.ready && !s.mayBeServedUnheard(e.network))
 	s.alarms.TrackRedundancy(&s.view, &s.plan, s.health.UnderMaintenance)
 	if !s.view.Remote {
 		s.alarms.TrackFailover(&s.view, &s.plan, s.ownState().Tentative, e.drills.Failed)
+		s.trackDowntime(e.network)
 	}
+	s.alarms.RecordProbes(&s.view, alarms.Probes{Paths: s.evidence.OwnPaths, LossBegan: s.downtime.LossBegan(), Returning: s.returnsUnheard()})
+}
+
+// trackDowntime gives the account of downtime what this node has observed.
+func (s *service) trackDowntime(network *observed.Network) {
+	facts := downtime.Facts{
+		Service: s.evidence.Facts(), Network: network,
+		ProxyExited:   s.health.Exit != "",
+		LacksServers:  s.health.OnBackups() || s.servers.areLost,
+		DoubtsServers: s.health.ServersFailing(),
+		Disconnected:  s.export.Disconnected(),
+		ServesClients: s.servesClients(),
+	}
+	switch {
+	case facts.ProxyExited:
+		facts.UnhealthySince = s.view.Now
+	case s.health.Outcome.State == checks.Down:
+		facts.UnhealthySince = cmp.Or(outageTimes{s}.Onset(), s.view.Now)
+	}
+	s.downtime.Update(&s.view, &facts)
 }
 
 // mayBeServedUnheard decides whether a node that knows of no active node suppresses the report of an outage.
@@ -122,7 +139,7 @@ func (s *service) status(drills *drill.Runner) status.Service {
 		Exported: s.export.Summary, Refusal: s.export.Refusal, Unreachable: s.evidence.UnreachableSince, Unshared: s.shift.UnsharedSince,
 		Changed: s.alarms.Changed, GroupSplit: s.alarms.GroupSplit, Short: s.alarms.Short, Redundancy: s.alarms.Redundancy,
 	}
-	out.KeepsFailingSince = s.evidence.KeepsFailingSince
+	out.Downtime = s.downtime.Status()
 	switch {
 	case !out.Degraded.IsZero():
 	case s.servers.yields:

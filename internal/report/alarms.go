@@ -29,13 +29,14 @@ func (s *Snapshot) Raised() []control.Alarm {
 		out = append(out, lostRoutes(r)...)
 		out = append(out, shiftAlarms(r)...)
 		out = append(out, drainAlarms(r, s.Now)...)
-		hasLastingFault := !r.KeepsFailingSince.IsZero() || r.PartialLoss.Lasts
-		if disturbed[r.Model.Name] || slices.ContainsFunc(r.SpotChecks, cluster.SpotCheck.IsFailure) || hasLastingFault {
+		if disturbed[r.Model.Name] || slices.ContainsFunc(r.SpotChecks, cluster.SpotCheck.IsFailure) || r.PartialLoss.Lasts {
 			out = append(out, s.awaitRouters(r, s.awaitFailover(r, s.pathAlarms(r)))...)
 			out = append(out, s.blockedStandbyAlarms(r)...)
 		}
 		out = withFailuresBehindProxy(r, s.withPathFilter(r, out))
 	}
+	out = s.addFullServers(out)
+	out = s.withDowntime(out)
 	s.blameProxies(out)
 	s.blameRouters(out)
 	s.blameConntrack(out)
@@ -44,7 +45,6 @@ func (s *Snapshot) Raised() []control.Alarm {
 	for _, v := range s.VIPs {
 		out = append(out, vipAlarms(v, s.Now, s.keepalive(), s.Model.Config.Kernel.Spacing)...)
 	}
-	out = s.addFullServers(out)
 	return slices.Concat(out, s.refusalAlarms(out), s.neighbourAlarms(), s.foreignRouteAlarms(), s.hostAlarms(), s.Alarms, s.dnsAlarms(),
 		s.linkAlarms(), s.degradedAlarms(), blindAlarm(s.Checks), s.clusterAlarms(), s.driftAlarms(), s.forwardingAlarms(), s.groupAlarms(),
 		s.neverReachedAlarms(), s.fullLinkAlarms(), s.stallAlarms(), s.lineAlarms(), s.serverAlarms())

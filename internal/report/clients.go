@@ -59,20 +59,6 @@ func clientAlarms(r *Service, w *delivery.Witness, all []delivery.Witness) (alar
 	return alarms
 }
 
-// keepsFailing describes brief outages that have added up.
-const keepsFailing = "it fails for a few seconds again and again"
-
-// withRepeatedOutages adds the alarm clients-failing for as long as brief outages keep returning, unless it is raised anyway.
-func withRepeatedOutages(r *Service, alarms []control.Alarm) []control.Alarm {
-	isRaised := slices.ContainsFunc(alarms, func(a control.Alarm) bool { return a.Code == control.AlarmClientsFailing })
-	if r.KeepsFailingSince.IsZero() || isRaised {
-		return alarms
-	}
-	a := r.Alarm(control.AlarmClientsFailing, r.KeepsFailingSince, keepsFailing)
-	a.Cause = alarm.CauseFlapping
-	return append(alarms, a)
-}
-
 // describeClients returns the counts of each port that has a verdict at the node, and the first cause that a spot check shows.
 // Where the failover rules and a spot check agree, it gives the rules' counts, which are renewed.
 func describeClients(w *delivery.Witness, verdict cluster.ClientVerdict) (seen []string, cause alarm.Cause) {

@@ -13,7 +13,7 @@ import (
 // A failover of the gateway ends such an outage, or else the other site does, so nobody has to act yet.
 func (s *Snapshot) awaitRouters(r *Service, alarms []control.Alarm) []control.Alarm {
 	lossTime := s.Model.Config.Cluster.LossTime
-	if r.LANFaultAt.IsZero() || s.Now.Sub(r.LANFaultAt) >= 2*lossTime+timing.Turn || !r.KeepsFailingSince.IsZero() {
+	if r.LANFaultAt.IsZero() || s.Now.Sub(r.LANFaultAt) >= 2*lossTime+timing.Turn {
 		return alarms
 	}
 	return slices.DeleteFunc(alarms, func(a control.Alarm) bool {

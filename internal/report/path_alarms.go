@@ -40,11 +40,11 @@ func (s *Snapshot) pathAlarms(r *Service) []control.Alarm {
 			alarms = append(alarms, backupAlarm(r, n.Name, state)...)
 		}
 	}
-	return append(withRepeatedOutages(r, withPartialLoss(r, alarms)), s.probeAlarms(r)...)
+	return append(withPartialLoss(r, alarms), s.probeAlarms(r)...)
 }
 
-// withPathFilter keeps the warning probes-filtered raised while an outage or a move hides a known filter against path probes. Two other things
-// can look like such a filter: the last moment of an outage, and a link that loses some flows, which has an alarm of its own.
+// withPathFilter keeps the warning probes-filtered raised while an outage or a move hides a known filter against path probes. Two other
+// things can look like such a filter: the last moment of an outage, and a link that loses some flows, which has an alarm of its own.
 func (s *Snapshot) withPathFilter(r *Service, alarms []control.Alarm) []control.Alarm {
 	filter := &r.PathFilter
 	if len(filter.Nodes) == 0 || s.Now.Sub(filter.Since) < timing.AlarmAfter || s.losesSomeFlows(r) {

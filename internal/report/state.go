@@ -229,7 +229,7 @@ func (s *Snapshot) Onset(a *control.Alarm) time.Time {
 		return time.Time{}
 	}
 	if r := s.serviceOf(a); r != nil {
-		return timing.Earliest(a.Since, s.clientsFailSince(r))
+		return timing.Earliest(timing.Earliest(a.Since, r.Downtime.SeriesBegan), s.clientsFailSince(r))
 	}
 	return a.Since
 }
@@ -240,7 +240,7 @@ func (s *Snapshot) weaknessOf(r *Service, holders []control.Holder) string {
 	switch {
 	case active == 0:
 		return "no router has a session"
-	case !r.KeepsFailingSince.IsZero():
+	case r.Downtime.Recurs():
 		return keepsFailing
 	case active < r.Plan.Wanted:
 		return fmt.Sprintf("%d of %d nodes are active", active, r.Plan.Wanted)

@@ -87,6 +87,7 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 	e.alarms(st.Alarms)
 	e.advice(st.Alarms)
 	e.redundancy(snap)
+	e.downtime(snap)
 	e.states(&st)
 	e.services(snap, &st)
 	e.connections(snap, &st)
@@ -165,6 +166,20 @@ func (e exposition) states(st *control.Status) {
 		}
 		if own := st.Services[i].Roles[st.Node]; own != "" {
 			role.set(1, st.Services[i].Name, string(own))
+		}
+	}
+}
+
+// downtime exports the account of each service for which this node is a candidate. The other nodes do not probe it.
+func (e exposition) downtime(snap *report.Snapshot) {
+	failed := e.counter("service_failed_seconds_total", "Time in which clients were not served, as this node has seen it.", "service")
+	keepsFailing := e.gauge("service_keeps_failing", "Brief outages have added up, and must page. Always 1.", "service")
+	for i := range snap.Services {
+		if r := &snap.Services[i]; !r.Remote && snap.Shadow == nil {
+			failed.set(r.Downtime.Total(snap.Now).Seconds(), r.Model.Name)
+			if r.Downtime.Recurs() {
+				keepsFailing.set(1, r.Model.Name)
+			}
 		}
 	}
 }

@@ -179,6 +179,8 @@ rhid_ready 1
 rhid_service_announced{service="s0"} 1
 rhid_service_announced{service="s1"} 0
 rhid_service_differs_timestamp_seconds{service="s0"} 1.7000000005e+09
+rhid_service_failed_seconds_total{service="s0"} 0
+rhid_service_failed_seconds_total{service="s1"} 0
 rhid_service_failovers_total{service="s0"} 2
 rhid_service_failovers_total{service="s1"} 0
 rhid_service_fitness{service="s0"} 5

@@ -19,6 +19,18 @@ tests:
             exp_annotations: {summary: "atm: no router has a route of any host, and no client reaches it", description: 'Run "rhid explain atm" on any node for the advice.'}
       - {eval_time: 35s, alertname: RhidNoHolder}
       - {eval_time: 20s, alertname: RhidFewHolders}
+  - name: brief outages that have added up page at once, and under one name
+    interval: 5s
+    input_series:
+      - {series: 'rhid_service_keeps_failing{service="atm",instance="a"}', values: "stale 1x4"}
+      - {series: 'rhid_outage_advice_info{service="atm",code="clients-failing",cause="flapping",advice="Look.",instance="a"}', values: "stale 1x4"}
+    alert_rule_test:
+      - eval_time: 5s
+        alertname: RhidServiceKeepsFailing
+        exp_alerts:
+          - exp_labels: {severity: critical, service: atm}
+            exp_annotations: {summary: "atm fails for a few seconds again and again", description: "Look."}
+      - {eval_time: 20s, alertname: RhidClientsFailing}
   - name: a new service that waits for its main node pages only when a node calls it down
     interval: 5s
     input_series:

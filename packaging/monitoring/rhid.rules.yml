@@ -124,6 +124,12 @@ groups:
               * ignoring (cluster_id, service, node, vip, protocol, port, verdict) group_left (cluster_id) topk without (cluster_id) (1, rhid:target:info)
             or ignoring (cluster_id) rhid_vip_clients)
           or (cluster:rhid_vip_clients:max and ignoring (service, node, protocol, port, verdict) cluster:silent:info)
+      - record: cluster:rhid_service_keeps_failing:max
+        expr: |
+          max without (instance) (
+            rhid_service_keeps_failing
+              * ignoring (cluster_id, service) group_left (cluster_id) topk without (cluster_id) (1, rhid:target:info)
+            or ignoring (cluster_id) rhid_service_keeps_failing)
       - record: cluster:rhid_intent_set_timestamp_seconds:max
         expr: |
           max without (instance) (
@@ -180,7 +186,7 @@ groups:
         expr: |
           group by (cluster, cluster_id, service) (
             cluster:no_holder:info or cluster:service_down:info or cluster:vip_unreachable:max
-            or cluster:rhid_vip_clients:max{verdict=~"failing|overloaded"}
+            or cluster:rhid_vip_clients:max{verdict=~"failing|overloaded"} or cluster:rhid_service_keeps_failing:max
             or cluster:outage_advice:info{code=~"all-down|proxy-full|clients-failing"})
           or group by (cluster, cluster_id, code) (cluster:critical_alarm:info)
           or (cluster:outage_seen:info
@@ -236,15 +242,27 @@ groups:
         annotations:
           summary: "no node can serve {{ with $labels.service }}{{ . }}, whose route is kept{{ else }}a service whose route is kept; rhid status shows which{{ end }}"
           description: Repair the service, or correct the health check that "rhid explain" names.
-      # One outage pages under one name: while any critical alert fires for a service, the next four alerts do not begin.
+      # One outage pages under one name: while any critical alert fires for a service, the next five alerts do not begin.
       # Only a further site or VIP that becomes unreachable pages again.
+      #
+      # rhid has already waited until the brief outages added up, so this alert does not wait again.
+      - alert: RhidServiceKeepsFailing
+        expr: |
+          cluster:rhid_service_keeps_failing:max
+          unless ignoring (alertname, alertstate, severity, vip, from_site, node, protocol, port)
+            ALERTS{alertstate="firing",alertname=~"RhidNoHolder|RhidAllDown|RhidProxyFull|RhidClientsFailing|RhidVIPUnreachable|RhidServiceDown"}
+          or ignoring (alertname) cluster:paged:info{alertname="RhidServiceKeepsFailing"}
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.service }} fails for a few seconds again and again"
+          description: *advice
       # An alarm without a verdict on a port, such as that of a full server's health check, gives an alert without a port.
       - alert: RhidProxyFull
         expr: |
           (max without (verdict, protocol) (cluster:rhid_vip_clients:max{verdict="overloaded"})
             or ignoring (node, protocol, port) max without (code, cause, advice) (cluster:outage_advice:info{code="proxy-full"}))
           unless ignoring (alertname, alertstate, severity, vip, from_site, node, protocol, port)
-            ALERTS{alertstate="firing",alertname=~"RhidNoHolder|RhidAllDown|RhidProxyFull|RhidClientsFailing|RhidVIPUnreachable|RhidServiceDown"}
+            ALERTS{alertstate="firing",alertname=~"RhidNoHolder|RhidAllDown|RhidProxyFull|RhidClientsFailing|RhidVIPUnreachable|RhidServiceDown|RhidServiceKeepsFailing"}
           unless ignoring (code, cause, advice, vip, from_site, node, protocol, port) cluster:outage_advice:info{code="all-down"}
           or ignoring (alertname) cluster:paged:info{alertname="RhidProxyFull"}
         for: 5s
@@ -257,7 +275,7 @@ groups:
           (max without (verdict) (cluster:rhid_vip_clients:max{verdict="failing"})
             or ignoring (node, protocol, port) max without (code, cause, advice) (cluster:outage_advice:info{code="clients-failing"}))
           unless ignoring (alertname, alertstate, severity, vip, from_site, node, protocol, port)
-            ALERTS{alertstate="firing",alertname=~"RhidNoHolder|RhidAllDown|RhidProxyFull|RhidClientsFailing|RhidVIPUnreachable|RhidServiceDown"}
+            ALERTS{alertstate="firing",alertname=~"RhidNoHolder|RhidAllDown|RhidProxyFull|RhidClientsFailing|RhidVIPUnreachable|RhidServiceDown|RhidServiceKeepsFailing"}
           unless ignoring (code, cause, advice, vip, from_site, node, protocol, port) cluster:outage_advice:info{code="all-down"}
           or ignoring (alertname) cluster:paged:info{alertname="RhidClientsFailing"}
         for: 5s
@@ -269,7 +287,7 @@ groups:
         expr: |
           cluster:vip_unreachable:max
           unless ignoring (alertname, alertstate, severity, vip, from_site, node, protocol, port)
-            ALERTS{alertstate="firing",alertname=~"RhidNoHolder|RhidAllDown|RhidProxyFull|RhidClientsFailing|RhidServiceDown"}
+            ALERTS{alertstate="firing",alertname=~"RhidNoHolder|RhidAllDown|RhidProxyFull|RhidClientsFailing|RhidServiceDown|RhidServiceKeepsFailing"}
           unless ignoring (code, cause, advice, vip, from_site, node, protocol, port) cluster:outage_advice:info{code="all-down"}
           or ignoring (alertname) cluster:paged:info{alertname="RhidVIPUnreachable"}
         for: 5s
@@ -282,7 +300,7 @@ groups:
         expr: |
           cluster:service_down:info
           unless ignoring (alertname, alertstate, severity, vip, from_site, node, protocol, port)
-            ALERTS{alertstate="firing",alertname=~"RhidNoHolder|RhidAllDown|RhidProxyFull|RhidClientsFailing|RhidVIPUnreachable|RhidServiceDown"}
+            ALERTS{alertstate="firing",alertname=~"RhidNoHolder|RhidAllDown|RhidProxyFull|RhidClientsFailing|RhidVIPUnreachable|RhidServiceDown|RhidServiceKeepsFailing"}
           unless ignoring (alertname, alertstate, severity) ALERTS{alertname="RhidAllDown"}
           unless ignoring (alertname, alertstate, severity, service) ALERTS{alertname="RhidAllDown",service=""}
           or ignoring (alertname) cluster:paged:info{alertname="RhidServiceDown"}

@@ -82,8 +82,8 @@ func TestAlertRulesAgreeWithSeverities(t *testing.T) {
 		}
 		name, _, _ := strings.Cut(rule, "\n")
 		critical = append(critical, name)
-		if name == "RhidClusterDown" || name == "RhidServiceDown" {
-			continue // these follow from silence and from the state, and not from an alarm
+		if name == "RhidClusterDown" || name == "RhidServiceDown" || name == "RhidServiceKeepsFailing" {
+			continue // these follow from silence, the state and the downtime, and not from an alarm
 		}
 		i := slices.IndexFunc(withoutRule, func(code string) bool {
 			return strings.EqualFold(name, "rhid"+strings.ReplaceAll(code, "-", ""))

@@ -33,9 +33,15 @@ type Event struct {
 // What a node's service events say about its own path and service probes.
 const (
 	ProbesLost       = "probes lost"       // for loss_time; LastGood is when that began
-	ProbesAnswered   = "probes answered"   // with LastGood, after a loss that had no event
+	ProbesAnswered   = "probes answered"   // Stored journals also have it with LastGood, in the sense of Outage.
 	ProbesUnverified = "probes unverified" // nothing shows whether the loss concerns clients
 	ProbesFiltered   = "probes filtered"   // the loss did not concern clients
+)
+
+// What a node's service events say about an outage that it has seen. The outage lasted from Onset until the event.
+const (
+	Outage         = "outage ended"
+	PossibleOutage = "possible outage ended" // nothing shows whether clients have failed
 )
 
 // StoodStill is what a daemon records after its process has not run for a while. Its Onset is when that began.

@@ -34,8 +34,8 @@ type TriedPlace struct {
 	Node  string    `json:"node"`
 	Site  string    `json:"site,omitempty"`
 	Sign  Sign      `json:"sign"`
-	Since time.Time `json:"since"`
-	Until time.Time `json:"until"` // when rhid forgets the place at the latest
+	Since time.Time `json:"since,omitzero"`
+	Until time.Time `json:"until,omitzero"` // when rhid forgets the place at the latest
 }
 
 // Sign is a kind of indirect evidence of a fault.

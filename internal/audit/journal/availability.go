@@ -3,15 +3,11 @@ package journal
 import (
 	"cmp"
 	"maps"
-	"math"
 	"slices"
 	"time"
 )
 
 const (
-	// outageGap is how long clients must be served before their next failure is another outage. While rhid tries one
-	// node after another, its probes start afresh with each, so the records of one outage have short gaps.
-	outageGap = 5 * time.Second
 	// stateLag is how long after a recovery a node may still record that clients fail. It needs the gossip of its
 	// peers, and samples the state once a second.
 	stateLag = 4 * time.Second
@@ -91,37 +87,28 @@ func (s *serviceLedger) account(whole periods, c coverage) Availability {
 		wasServed := served.includes(loss.From.Add(-stateInterval))
 		return !wasServed && len(routeless.overlapping(Period{From: loss.To.Add(-routeSpreads), To: loss.To})) > 0
 	}
-	lasting := union(s.failed, slices.DeleteFunc(s.certainLosses, precedesFirstRoute)).without(routeless)
-	brief := union(slices.DeleteFunc(s.briefLosses, precedesFirstRoute)).without(routeless)
-	measured := union(lasting, brief)
+	measured := union(s.failed, slices.DeleteFunc(s.certainLosses, precedesFirstRoute)).without(routeless)
 	reported, outdated := splitAtRecovery(union(s.found.failing), measured)
 	_, outdatedDoubts := splitAtRecovery(s.found.unknown, measured)
-	// Probes passed just before and after a brief loss, as when a distant router learns late of a withdrawal. Such a loss
-	// belongs to the outage beside it, but clients were served in between.
-	failing := union(join(union(lasting, reported), outageGap), brief)
-	outages := join(failing, outageGap).within(c.observed)
+	outages := union(measured, reported).within(c.observed)
 	s.explain(outages)
 
 	doubtful := union(routeless, s.unverifiedLosses).within(c.stateless)
 	// The time by which a state has lagged behind a recovery is available, if the next state confirms that recovery.
 	confirmed := slices.DeleteFunc(append(outdated, outdatedDoubts...), func(p Period) bool { return !served.includes(p.To) })
-	served = union(served, confirmed, c.stateless.without(doubtful))
+	possible := union(s.possible)
+	served = union(served, confirmed, c.stateless.without(doubtful)).without(possible)
 	unknown := whole.without(served).without(outages)
 	unobserved := periods{{From: whole[0].From, To: whole[0].To, Cause: "no node is known to have run"}}.without(c.observed)
 
 	a := Availability{
 		Outages: outages.within(whole),
-		Unknown: explainUnknown(unknown, union(doubtful, unobserved), unionByCause(s.found.unknown)),
+		Unknown: explainUnknown(unknown, union(doubtful, unobserved), unionByCause(s.found.unknown), possible),
 		Moves:   s.handovers.plannedMoves(whole[0], outages),
 
 		UnplannedMoves: s.handovers.unplannedMoves(whole[0], outages),
 	}
-	for i := range a.Outages {
-		o := &a.Outages[i]
-		seconds := failing.overlapping(*o).within(periods{*o}).seconds()
-		o.Seconds = math.Round(seconds*1000) / 1000
-		a.OutageSeconds += seconds
-	}
+	a.OutageSeconds = periods(a.Outages).seconds()
 	a.UnknownSeconds = periods(a.Unknown).seconds()
 	if known := whole.seconds() - a.UnknownSeconds; known > 0.001 {
 		a.Percent = new(max(0, 100*(1-a.OutageSeconds/known)))

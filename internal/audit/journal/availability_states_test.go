@@ -87,10 +87,9 @@ func TestAvailabilityNeedsEvidence(t *testing.T) {
 				[]Record{stateRecord(33, "b", control.FoundFailing), stateRecord(42, "b", control.FoundServed)}),
 			[]string{"outage 30-40 at a: clients were not served by a (no answer)"},
 		},
-		"the attempts in a journal without states": {
-			slices.Concat(probesLost(30, 33, "b"), probesLost(35, 40, "b"), probesLost(42, 56, "b"), probesLost(70, 75, "b"),
-				[]Record{nodeRecord(32, "a", "service", "pos", "attempt failed")}),
-			[]string{"outage 30-56 at a: the service did not answer on a", "outage 70-75 at a: clients were not served by a (no answer)"},
+		"outages a few seconds apart": {
+			slices.Concat(probesLost(30, 33, "b"), probesLost(35, 40, "b"), []Record{nodeRecord(32, "a", "service", "pos", "attempt failed")}),
+			[]string{"outage 30-33 at a: the service did not answer on a", "outage 35-40 at a: clients were not served by a (no answer)"},
 		},
 		"drained everywhere": {
 			append(served, drained, posRecord(21, "a", "route", "withdrawn"), posRecord(30, "a", "route", "announced")),

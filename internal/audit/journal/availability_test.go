@@ -23,6 +23,10 @@ func TestAvailability(t *testing.T) {
 	dead := Record{Event: control.Event{Time: second(12), Node: "b", Kind: "node", Subject: "a", What: "dead", LastGood: second(10)}}
 	alive := Record{Event: control.Event{Time: second(14), Node: "b", Kind: "node", Subject: "a", What: "alive"}}
 	lost := event(12, "b", control.ProbesLost, "", 10)
+	since := func(onset int, r Record) Record {
+		r.Onset = second(onset)
+		return r
+	}
 	for name, c := range map[string]struct {
 		records []Record
 		want    string // outages, unknown time after the first second, and moves
@@ -34,6 +38,8 @@ func TestAvailability(t *testing.T) {
 		"not over":     {[]Record{lost}, "[10-100] [] []"},
 		"only probes":  {[]Record{lost, event(14, "b", control.ProbesFiltered, "", 0)}, "[] [] []"},
 		"short loss":   {[]Record{event(11, "b", control.ProbesAnswered, "", 10)}, "[10-11] [] []"},
+		"brief outage": {[]Record{since(10, event(11, "b", control.Outage, "", 0))}, "[10-11] [] []"},
+		"only a doubt": {[]Record{since(10, event(11, "b", control.PossibleOutage, "", 0))}, "[] [10-11] []"},
 		"short pause": {
 			[]Record{posRecord(2, "b", "daemon", control.Started), dead, event(13, "b", control.ProbesAnswered, "", 10), alive},
 			"[10-13] [] []",
@@ -90,7 +96,7 @@ func TestServedTimeBeforeABriefLossIsNotDown(t *testing.T) {
 		posRecord(0, "a", "daemon", control.Started), posRecord(0, "b", "daemon", control.Started),
 		posRecord(1, "a", "route", "announced"), dead, posRecord(12, "b", "route", "announced"), answered,
 	}, second(0), second(100))[0]
-	if len(a.Outages) != 1 || a.Outages[0].Node != "a" || a.Outages[0].Seconds != 3 || a.OutageSeconds != 3 {
-		t.Errorf("want one outage of a, with 3 s of failure, got %+v", a)
+	if len(a.Outages) != 2 || a.Outages[0].Node != "a" || a.Outages[0].Seconds != 2 || a.OutageSeconds != 3 {
+		t.Errorf("want an outage of a for 2 s, and another for 1 s, got %+v", a)
 	}
 }

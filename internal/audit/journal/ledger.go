@@ -25,8 +25,9 @@ type ledger struct {
 type serviceLedger struct {
 	// The records fill these.
 	losses      []*probeLoss
-	withdrawals []cause // every end of a route that has a reason
-	faults      []cause // the faults of active nodes
+	possible    []Period // brief times in which clients may have failed
+	withdrawals []cause  // every end of a route that has a reason
+	faults      []cause  // the faults of active nodes
 	handovers   handovers
 	retiredAt   time.Time // when a node removed the service from its configuration; zero if any node has recorded a state since
 
@@ -34,17 +35,15 @@ type serviceLedger struct {
 	held             []*control.Held // by their start
 	failed           []Period        // by the records of routes, nodes and health checks
 	certainLosses    []Period
-	briefLosses      []Period
 	unverifiedLosses []Period
 	unconfigured     []Period
 	found            foundStates
 }
 
-// probeLoss is a time in which the probes of one node were lost.
+// probeLoss is a time in which the probes of one node were lost, or in which it saw another outage.
 type probeLoss struct {
 	sighting
 	unverified bool // it may not have affected clients
-	brief      bool // it ended before it was confirmed, so it was no part of a search
 }
 
 func newLedger(since time.Time) *ledger {
@@ -202,12 +201,9 @@ func (l *ledger) close(end, knownUntil time.Time) coverage {
 			} else {
 				loss.To = s.found.firstRecovery(&loss.sighting)
 			}
-			switch {
-			case loss.unverified:
+			if loss.unverified {
 				s.unverifiedLosses = append(s.unverifiedLosses, loss.Period)
-			case loss.brief:
-				s.briefLosses = append(s.briefLosses, loss.Period)
-			default:
+			} else {
 				s.certainLosses = append(s.certainLosses, loss.Period)
 			}
 		}

@@ -25,7 +25,15 @@ type periods []Period
 func union(lists ...[]Period) periods {
 	all := slices.DeleteFunc(slices.Concat(lists...), func(p Period) bool { return !p.To.After(p.From) })
 	slices.SortStableFunc(all, func(a, b Period) int { return a.From.Compare(b.From) })
-	return join(all, 0)
+	var joined periods
+	for _, p := range all {
+		if last := len(joined) - 1; last < 0 || p.From.After(joined[last].To) {
+			joined = append(joined, p)
+		} else if p.To.After(joined[last].To) {
+			joined[last].To = p.To
+		}
+	}
+	return joined
 }
 
 // unionByCause covers the same time as union, but merges only periods with the same cause. Where two overlap, the
@@ -45,18 +53,6 @@ func unionByCause(list []Period) (joined periods) {
 			joined = append(joined, p)
 		}
 		end = p.To
-	}
-	return joined
-}
-
-// join merges the periods that are at most gap apart. They must be sorted by their start.
-func join(sorted []Period, gap time.Duration) (joined periods) {
-	for _, p := range sorted {
-		if last := len(joined) - 1; last < 0 || p.From.After(joined[last].To.Add(gap)) {
-			joined = append(joined, p)
-		} else if p.To.After(joined[last].To) {
-			joined[last].To = p.To
-		}
 	}
 	return joined
 }

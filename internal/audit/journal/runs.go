@@ -122,9 +122,11 @@ func (n *run) trackProbes(r *Record, s *serviceLedger) {
 		loss := &probeLoss{sighting: sighting{Period: Period{From: r.LastGood, Cause: r.Detail}, by: n, recorded: r.Time}}
 		n.lost[r.Service] = loss
 		s.losses = append(s.losses, loss)
-	case r.What == control.ProbesAnswered && !r.LastGood.IsZero():
-		seen := sighting{Period: Period{From: r.LastGood, To: r.Time, Cause: r.Detail}, by: n, recorded: r.Time}
-		s.losses = append(s.losses, &probeLoss{sighting: seen, brief: true})
+	case r.What == control.Outage, r.What == control.ProbesAnswered && !r.LastGood.IsZero():
+		seen := sighting{Period: Period{From: cmp.Or(r.Onset, r.LastGood), To: r.Time, Cause: r.Detail}, by: n, recorded: r.Time}
+		s.losses = append(s.losses, &probeLoss{sighting: seen})
+	case r.What == control.PossibleOutage:
+		s.possible = append(s.possible, Period{From: r.Onset, To: r.Time, Cause: withDetail(control.FoundUnverified, r.Detail)})
 	case ongoing == nil:
 	case r.What == control.ProbesUnverified:
 		ongoing.unverified = true

@@ -14,40 +14,32 @@ import (
 
 // Probes is what this node's probes show of a service.
 type Probes struct {
-	Paths       iter.Seq[cluster.Path]
-	Unexplained bool // some probes are lost, and so far nothing shows that the loss is harmless
-	// OwnFault is true if the loss concerns only this node's probes: this node is out of contact, it sees that its clients are served, or
-	// the line between the sites has had a gap.
-	OwnFault bool
+	Paths iter.Seq[cluster.Path]
+	// LossBegan is when the present loss began, if that is known. A loss that keeps recurring is confirmed before loss_time.
+	LossBegan time.Time
 	// Returning is true if this node has only just regained contact, so that the loss may still be a result of the lost contact.
 	Returning bool
 }
 
 // probeLoss is a period in which this node's probes of a service are lost. The zero value means that there is no loss.
 type probeLoss struct {
-	since     time.Time // when the loss began; zero until Probes.Unexplained has been true
-	detail    string
-	explained bool   // Probes.OwnFault or Probes.Returning has been true at some time during the loss
-	logged    string // the last event that was journaled for the loss
+	detail string
+	logged string // the last event that was journaled for the loss
 }
 
 // RecordProbes journals when this node's probes stop and start reaching the service. `rhid audit` calculates the outages from these events.
-// A loss that ends before it is confirmed gets one event, at its end.
+// Package downtime journals the losses that end before they are confirmed.
 func (s *Service) RecordProbes(v *view.Service, in Probes) {
 	loss := &s.loss
-	lossTime := v.Node.Config().Cluster.LossTime
+	began := timing.Latest(v.Now.Add(-v.Node.Config().Cluster.LossTime), in.LossBegan)
 	probes := summarise(in)
-	if probes.lost && loss.logged == "" && (probes.worst.Confirmed || in.Unexplained) {
+	if probes.lost && loss.logged == "" && probes.worst.Confirmed {
 		loss.detail = describeLoss(&probes.worst)
 	}
-	loss.explained = loss.explained || in.OwnFault || in.Returning
 	if in.Returning && probes.lost && loss.logged == "" {
 		return
 	}
-	if in.Unexplained && loss.since.IsZero() {
-		loss.since = v.Now.Add(-min(lossTime, timing.LossNoticed))
-	}
-	for event := loss.nextEvent(&probes, v.Now, lossTime); event.What != ""; event = loss.nextEvent(&probes, v.Now, lossTime) {
+	for event := loss.nextEvent(&probes, v.Now, began); event.What != ""; event = loss.nextEvent(&probes, v.Now, began) {
 		event.Kind = "service"
 		event.Subject = v.Name
 		event.Service = v.Name
@@ -63,12 +55,12 @@ func (s *Service) RecordProbes(v *view.Service, in Probes) {
 }
 
 // nextEvent returns the next event that the journal lacks for this loss. Its What is empty if there is none.
-func (loss *probeLoss) nextEvent(probes *probeSummary, now time.Time, lossTime time.Duration) control.Event {
+func (loss *probeLoss) nextEvent(probes *probeSummary, now, began time.Time) control.Event {
 	logged := loss.logged != ""
 	worst := &probes.worst
 	switch {
 	case !logged && worst.Confirmed:
-		return control.Event{What: control.ProbesLost, LastGood: now.Add(-lossTime), Detail: loss.detail}
+		return control.Event{What: control.ProbesLost, LastGood: began, Detail: loss.detail}
 	case loss.logged == control.ProbesUnverified && worst.Confirmed && !worst.SoleObserver:
 		// Until now only this node's own probes were lost, while the VIP was reachable through its routers. That is no longer so.
 		return control.Event{What: control.ProbesLost, LastGood: now.Add(-timing.LossNoticed - timing.RecoveryNoticed), Detail: loss.detail}
@@ -80,9 +72,6 @@ func (loss *probeLoss) nextEvent(probes *probeSummary, now time.Time, lossTime t
 		return control.Event{What: control.ProbesFiltered}
 	case logged:
 		return control.Event{What: control.ProbesAnswered}
-	case !loss.since.IsZero() && !loss.explained && !probes.filtered:
-		// The loss has ended before it was confirmed, so this one event also gives its beginning.
-		return control.Event{What: control.ProbesAnswered, LastGood: loss.since, Detail: loss.detail}
 	default:
 		return control.Event{}
 	}

@@ -18,24 +18,23 @@ func TestRecordProbes(t *testing.T) {
 	}
 	answered := probes(cluster.Path{Nodes: []string{"a"}}, Probes{})
 	unknown := probes(cluster.Path{}, Probes{})
-	suspect := probes(cluster.Path{Suspect: true}, Probes{Unexplained: true})
-	confirmed := probes(cluster.Path{Suspect: true, Confirmed: true}, Probes{Unexplained: true})
+	suspect := probes(cluster.Path{Suspect: true}, Probes{})
+	confirmed := probes(cluster.Path{Suspect: true, Confirmed: true}, Probes{})
 	filtered := probes(cluster.Path{Suspect: true, Confirmed: true, Filtered: true}, Probes{})
-	returning := probes(cluster.Path{Suspect: true, Confirmed: true}, Probes{Unexplained: true, Returning: true})
+	returning := probes(cluster.Path{Suspect: true, Confirmed: true}, Probes{Returning: true})
 	sole := cluster.Path{Suspect: true, Confirmed: true, SoleObserver: true}
 	for name, c := range map[string]struct {
 		steps []Probes
 		want  []string
 	}{
-		"no evidence":       {[]Probes{unknown, answered}, nil},
-		"short":             {[]Probes{suspect, unknown, answered, answered}, []string{"12 probes answered since 9.5"}},
-		"short, by its own": {[]Probes{suspect, probes(cluster.Path{}, Probes{OwnFault: true}), answered}, nil},
-		"short, by filter":  {[]Probes{suspect, filtered, answered}, nil},
-		"confirmed":         {[]Probes{suspect, confirmed, confirmed, answered}, []string{"11 probes lost since 9", "13 probes answered"}},
-		"filtered":          {[]Probes{confirmed, filtered, filtered, answered}, []string{"10 probes lost since 8", "11 probes filtered"}},
-		"at a return":       {[]Probes{suspect, returning, answered}, nil},
-		"beyond a return":   {[]Probes{returning, confirmed, answered}, []string{"11 probes lost since 9", "12 probes answered"}},
-		"before a return":   {[]Probes{confirmed, returning, answered}, []string{"10 probes lost since 8", "12 probes answered"}},
+		"no evidence":      {[]Probes{unknown, answered}, nil},
+		"short":            {[]Probes{suspect, unknown, answered, answered}, nil},
+		"short, by filter": {[]Probes{suspect, filtered, answered}, nil},
+		"confirmed":        {[]Probes{suspect, confirmed, confirmed, answered}, []string{"11 probes lost since 9", "13 probes answered"}},
+		"filtered":         {[]Probes{confirmed, filtered, filtered, answered}, []string{"10 probes lost since 8", "11 probes filtered"}},
+		"at a return":      {[]Probes{suspect, returning, answered}, nil},
+		"beyond a return":  {[]Probes{returning, confirmed, answered}, []string{"11 probes lost since 9", "12 probes answered"}},
+		"before a return":  {[]Probes{confirmed, returning, answered}, []string{"10 probes lost since 8", "12 probes answered"}},
 		"sole observer": {
 			[]Probes{probes(sole, Probes{}), probes(sole, Probes{}), answered},
 			[]string{"10 probes lost since 8", "10 probes unverified", "12 probes answered"},

@@ -8,6 +8,7 @@ import (
 
 	"rhid/cluster"
 	"rhid/internal/config/model"
+	"rhid/internal/failover/view"
 )
 
 // Witness is a live node, with what it reports about a service.
@@ -39,6 +40,21 @@ func Gather(service *model.Service, nodes []cluster.NodeView) Reports {
 // OfSingleNode is like [Gather], for a node that is in no cluster.
 func OfSingleNode(service *model.Service, own *Witness) Reports {
 	return Reports{Live: []Witness{*own}, service: service}
+}
+
+// OfView is like [Gather], for the engine's view of a service.
+func OfView(s *view.Service) Reports {
+	own := Witness{Name: s.Node.Self(), Site: s.Node.Model.Self.Site, State: s.Reported(s.Node.Self())}
+	if !s.Node.Clustered() {
+		return OfSingleNode(s.Model, &own)
+	}
+	reports := Gather(s.Model, s.Node.Cluster.Nodes)
+	for i := range reports.Live {
+		if reports.Live[i].Name == own.Name { // The cluster's copy of this node's state is one step behind.
+			reports.Live[i] = own
+		}
+	}
+	return reports
 }
 
 func (r Reports) liveNodes(yield func(*Witness) bool) {

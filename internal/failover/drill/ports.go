@@ -26,16 +26,7 @@ func portOf(e *control.Evidence) port { return port{vip: e.VIP, number: e.Port, 
 // gatherEvidence returns what the probes and the clients show for each port and site. `rhid status` derives the service's state from the
 // same evidence.
 func gatherEvidence(s *view.Service) []control.Evidence {
-	own := delivery.Witness{Name: s.Node.Self(), Site: s.Node.Model.Self.Site, State: s.Reported(s.Node.Self())}
-	reports := delivery.OfSingleNode(s.Model, &own)
-	if s.Node.Clustered() {
-		reports = delivery.Gather(s.Model, s.Node.Cluster.Nodes)
-	}
-	for i := range reports.Live {
-		if reports.Live[i].Name == own.Name { // The cluster's copy of this node's state is one step behind.
-			reports.Live[i] = own
-		}
-	}
+	reports := delivery.OfView(s)
 	return reports.Evidence(reports.Paths(), false)
 }
 

@@ -3,7 +3,6 @@ package evidence
 import (
 	"net/netip"
 	"slices"
-	"time"
 
 	"rhid/cluster"
 	"rhid/internal/api/control"
@@ -16,18 +15,19 @@ import (
 //
 // Capability: probes.
 
-// These are the limits at which brief faults, added up, count as one lasting fault. They are multiples of loss_time. The two limits for
-// failures of the LAN's routers are the lowest, so that such a fault is attributed to the routers before any node is blamed.
+// These are the limits at which brief faults, added up, count as one lasting fault. They are multiples of loss_time, and well below
+// timing.DowntimeBudget, so that a move comes before the page. The limit suspectLANGaps is the lowest, so that failures of the LAN's
+// routers are attributed to them before any node is blamed.
 const (
+	suspectLANGaps   = 3
 	standbyLANGaps   = 4
 	announcerLANGaps = 5
-	briefLosses      = 7
-	repeatedOutages  = 8
+	briefLosses      = 4
 )
 
 // keepsRecurring decides whether a loss is confirmed although it has lasted for less than loss_time.
 //
-// The loss is confirmed if the earlier losses that were shorter than loss_time add up to seven times loss_time (14 s). That sum is cleared
+// The loss is confirmed if the earlier losses that were shorter than loss_time add up to four times loss_time (8 s). That sum is cleared
 // after GapMemory (30 s) without a loss, or when a standby finds that its own link is the cause. A gap of up to a second on the line
 // between the sites is not added, because TCP bridges it, unless the line has worked for only a second before it. When the service has
 // moved, the losses at the new node must add at least loss_time.
@@ -38,10 +38,10 @@ const (
 func (j judge) keepsRecurring(vip netip.Prefix) bool {
 	verdict := j.lossVerdicts[vip]
 	path := j.path(vip)
-	// While gossip from the announcer is lost too, lost probes do not count as evidence (the field `credible` is false). Such a loss is added
-	// up anyway, because it affects the clients.
-	isLostWithGossip := path.EverAnswered && path.RouteLost() && j.view.HasUnheardCandidate() && !j.net.OwnProbesDropped(vip)
-	isLost := verdict.credible || isLostWithGossip
+	// While gossip from the announcer is lost too, or this announcer's own link is down, lost probes do not count as evidence (the field
+	// `credible` is false). Such a loss is added up anyway, because it affects the clients.
+	isCutOff := j.announcesWithoutLink() || (j.view.HasUnheardCandidate() && !j.net.OwnProbesDropped(vip))
+	isLost := verdict.credible || (isCutOff && path.EverAnswered && path.RouteLost())
 	gaps := &verdict.briefLosses
 	if path.IsLost() && !verdict.answeredSince.IsZero() {
 		verdict.followsClosely = j.view.Now.Sub(verdict.answeredSince) < timing.LinePause
@@ -66,6 +66,8 @@ func (j judge) keepsRecurring(vip netip.Prefix) bool {
 	j.recordBriefLosses(vip, isLost)
 	return isLost && gaps.Reach(&j.view.Clock, briefLosses*j.lossTime())
 }
+
+func (j judge) announcesWithoutLink() bool { return j.own.Act.Announcing() && j.net.OwnLinkDown() }
 
 // recordBriefLosses records the announcers at which a VIP keeps being lost. The nodes' sums differ, and an announcer may lose none of its
 // own probes. So each node records the sign from half the limit on, also if that is a peer's sum, and all agree before the first one acts.
@@ -114,17 +116,15 @@ func (s *Service) hasSitePeer(node string) bool {
 	})
 }
 
-// HadLineGap reports whether a loss of this node's probes has just ended that was a gap of the line between the sites.
-func (s *Service) HadLineGap() bool { return slices.ContainsFunc(s.view.VIPs(), s.wasLineGap) }
-
 // mayMoveForRecurrence applies mayMoveFor to a loss that recurs. No move helps while this LAN's routers keep failing; LANKeepsFailing
 // decides then.
 func (s *Service) mayMoveForRecurrence(vip netip.Prefix) bool {
 	announcers := s.path(vip).LastReached
-	return !s.hasFrequentLANGaps() && s.mayMoveFor(control.SignBriefLosses, announcers, s.successorsOf(announcers...))
+	blamesLAN := s.lanGaps.Reach(&s.view.Clock, suspectLANGaps*s.lossTime())
+	return !blamesLAN && s.mayMoveFor(control.SignBriefLosses, announcers, s.successorsOf(announcers...))
 }
 
-// hasFrequentLANGaps reports whether the failures of this LAN's routers have added up to the lowest limit.
+// hasFrequentLANGaps reports whether the failures of this LAN's routers have added up to a standby's limit.
 func (s *Service) hasFrequentLANGaps() bool {
 	return s.lanGaps.Reach(&s.view.Clock, standbyLANGaps*s.lossTime())
 }
@@ -137,36 +137,13 @@ func (s *Service) sitePeerReachesItself(vip netip.Prefix) bool {
 	})
 }
 
-// hasFrequentLosses reports whether the brief losses of some VIP add up to half the limit briefLosses. The caller then probes at the fast
-// rate. At the steady rate, a brief loss is detected so late that it may be over before the announcer has examined its clients' traffic.
+// hasFrequentLosses reports whether the brief losses of some VIP add up to half of loss_time. The caller then probes at the fast rate. At
+// the steady rate, a brief loss is missed or measured too short, and may be over before the announcer has examined its clients' traffic.
 func (s *Service) hasFrequentLosses() bool {
-	return slices.ContainsFunc(s.view.VIPs(), func(vip netip.Prefix) bool { return s.lossVerdicts[vip].isFrequent })
-}
-
-// trackRepeatedOutages decides when brief outages are reported as one that lasts.
-//
-// An outage is a time in which some node finds a VIP unreachable, or sees its clients fail. Once the outages add up to eight times
-// loss_time (16 s), the service counts as failing until there has been no outage for OutagePause (8 s). A gap for which mayMoveFor allows
-// no move is an outage too.
-//
-// Without this rule, each alarm of a fault that no failover repairs would be too brief to page anybody.
-//
-// Script: flapping-without-another-site-pages.
-func (s *Service) trackRepeatedOutages() {
-	hasFailingClients := func(node string) bool { return len(cluster.FailingPorts(s.view.Reported(node).Clients)) > 0 }
-	isEndured := func(vip netip.Prefix) bool {
-		return s.lossVerdicts[vip].isEndured && s.path(vip).RouteLost() && !s.peerServesClients(vip) && !s.sitePeerReaches(vip)
-	}
-	endures := s.enduresLANGap || s.servers.isEndured || slices.ContainsFunc(s.view.VIPs(), isEndured)
-	isOut := endures || !s.UnreachableSince.IsZero() || slices.ContainsFunc(s.view.Exporters(), hasFailingClients)
-	s.outages.Track(&s.view.Clock, isOut, timing.GapScale{Unnoticed: s.lossTime(), Longest: s.stallTime()})
-	if isOut && s.outages.Reach(&s.view.Clock, repeatedOutages*s.lossTime()) && s.KeepsFailingSince.IsZero() {
-		s.KeepsFailingSince = s.view.Now
-	}
-	s.view.TrackSince(&s.outagePausedAt, !isOut && !s.KeepsFailingSince.IsZero())
-	if s.view.Elapsed(s.outagePausedAt, timing.OutagePause) {
-		s.KeepsFailingSince = time.Time{}
-	}
+	return slices.ContainsFunc(s.view.VIPs(), func(vip netip.Prefix) bool {
+		gaps := &s.lossVerdicts[vip].briefLosses
+		return gaps.HasAny() && gaps.Reach(&s.view.Clock, s.lossTime()/2)
+	})
 }
 
 // LANKeepsFailing decides when a node treats its routers as lost because they fail repeatedly, each time too briefly for RouterStalled.
@@ -206,9 +183,7 @@ func (s *Service) LANKeepsFailing(givenUp bool, own *clients.Decision) bool {
 		s.recordSign(control.SignUnsteadyRouters, s.announcersThatFailThisLAN()...)
 	}
 	isBackup := s.view.Reported(s.self()).Backup
-	givesWay := keepsFailing && !isBackup && s.mayLeaveSiteFor(control.SignUnsteadyRouters)
-	s.enduresLANGap = keepsFailing && isOut && !givesWay && !isStandby && !own.Proven
-	return givesWay
+	return keepsFailing && !isBackup && s.mayLeaveSiteFor(control.SignUnsteadyRouters)
 }
 
 // announcersThatFailThisLAN returns the announcers at which the clients behind this LAN's unsteady routers are known to fail: this node, or

@@ -29,8 +29,7 @@ type serverLosses struct {
 	beganAt time.Time // when it began
 	lastAt  time.Time // when the servers were last seen to be lost
 
-	givesWay  bool
-	isEndured bool // The servers are lost again, and this announcer stays all the same.
+	givesWay bool
 }
 
 // ServersKeepFailing decides when a node gives way because its proxy loses its active servers again and again.
@@ -63,7 +62,6 @@ func (s *Service) ServersKeepFailing(isLost, awaitsPeer bool) bool {
 		successors := slices.DeleteFunc(s.successorsOf(s.self()), func(next successor) bool { return next.OnBackups || next.UnsteadyServers })
 		losses.givesWay = !awaitsPeer && s.mayMoveFor(control.SignUnsteadyServers, []string{s.self()}, successors)
 	}
-	losses.isEndured = keepsFailing && !isStandby && !awaitsPeer && !losses.givesWay
 	return losses.givesWay
 }
 

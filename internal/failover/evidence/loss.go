@@ -42,7 +42,6 @@ type lossVerdict struct {
 	briefLossesAt []string // the announcers that the probes reached before the latest brief loss
 	isFrequent    bool     // The brief losses have added up to half their limit.
 	recurs        bool     // The brief losses have added up to their limit (see keepsRecurring), and the probes are lost again.
-	isEndured     bool     // The loss recurs, but no move is expected to help.
 
 	// knownFilter says which probes some node has found to be dropped by a filter against probes, since the probes last passed. It is kept
 	// when the service moves.
@@ -82,12 +81,13 @@ func (j judge) judgeVIP(vip netip.Prefix) {
 	verdict := j.lossVerdicts[vip]
 	verdict.foreign.isDiverted = j.isDiverted(vip)
 	verdict.credible, verdict.confirmed = j.judgeLoss(vip)
-	recurs := j.keepsRecurring(vip)
-	verdict.recurs = recurs && j.mayMoveForRecurrence(vip)
-	verdict.isEndured = recurs && !verdict.recurs
+	verdict.recurs = j.keepsRecurring(vip) && j.mayMoveForRecurrence(vip)
 	// Repeated brief losses make the VIP unreachable only if the whole route is lost. If just a port is lost, the announcer's client traffic
 	// decides, and the present loss is too new for that traffic to have contradicted it.
 	routeKeepsFailing := verdict.recurs && j.path(vip).RouteLost()
+	// An announcer whose link keeps failing cannot hear the other nodes' reports in time, so it relies on its own probes.
+	linkKeepsFailing := routeKeepsFailing && j.announcesWithoutLink()
+	verdict.credible = verdict.credible || linkKeepsFailing
 	mayBeUnreachable := verdict.confirmed || routeKeepsFailing
 	verdict.confirmed = verdict.confirmed || (verdict.credible && verdict.recurs)
 	unexplained := verdict.credible && !j.own.Serving && !j.leadsToHealthyPeers(vip)
@@ -102,10 +102,10 @@ func (j judge) judgeVIP(vip netip.Prefix) {
 		// probes back, because that announcer's client traffic may yet contradict the loss.
 		wait = 0
 	}
-	lasting := j.view.Elapsed(verdict.unexplainedSince, wait) && mayBeUnreachable && !j.sitePeerReaches(vip)
+	lasting := j.view.Elapsed(verdict.unexplainedSince, wait) && mayBeUnreachable && (linkKeepsFailing || !j.sitePeerReaches(vip))
 
 	verdict.contradicted = j.isContradicted(vip)
-	verdict.soleObserver = verdict.contradicted || j.isSoleObserver(vip)
+	verdict.soleObserver = !linkKeepsFailing && (verdict.contradicted || j.isSoleObserver(vip))
 	verdict.unreachable = lasting && (verdict.unreachable || j.routesSettled())
 }
 
@@ -329,15 +329,6 @@ func (s *Service) HasNewLoss() bool {
 // RouteIsLost reports whether this node's probes of every VIP have stopped being answered.
 func (s *Service) RouteIsLost() bool {
 	return s.facts.AllPaths(func(p *observed.Path) bool { return p.EverAnswered && p.RouteLost() })
-}
-
-// HasUnexplainedLoss reports whether this node has lost probes, and neither served clients nor a site peer's probes contradict the loss so
-// far. The result is used only for events in the journal.
-func (s *Service) HasUnexplainedLoss() bool {
-	return s.facts.AnyPath((*observed.Path).IsLost) && slices.ContainsFunc(s.view.VIPs(), func(vip netip.Prefix) bool {
-		counts := s.lossVerdicts[vip].credible || s.path(vip).PortLost()
-		return counts && !s.peerServesClients(vip) && !s.sitePeerReaches(vip)
-	})
 }
 
 // LastSuspicion returns the start of this node's newest unexplained loss, among the VIPs at which a peer in this site has no loss. It

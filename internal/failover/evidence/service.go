@@ -20,8 +20,6 @@ import (
 type Service struct {
 	// UnreachableSince is when some node began to find a VIP unreachable. It is zero if no node does.
 	UnreachableSince time.Time
-	// KeepsFailingSince is when brief outages began to count as one lasting outage. It is zero if they do not.
-	KeepsFailingSince time.Time
 
 	view  *view.Service
 	net   *observed.Network
@@ -33,9 +31,6 @@ type Service struct {
 	losses       lossTally
 	partialLoss  partialLossVerdict
 
-	outages        timing.Gaps
-	outagePausedAt time.Time // when the last outage ended, while KeepsFailingSince is set
-
 	attempts   []attempt
 	servers    serverLosses
 	diversions diversions
@@ -46,7 +41,6 @@ type Service struct {
 	lanFault         cluster.LANFault
 	lanGaps          timing.Gaps
 	isInLANGapNow    bool
-	enduresLANGap    bool      // The LAN keeps failing, fails now, and this announcer stays all the same.
 	servedInGapSince time.Time // since when clients connect although the LAN's routers seem to fail
 
 	sitePeerSuspectsSince time.Time // since when a peer in this site reports a loss
@@ -190,7 +184,6 @@ func (s *Service) Update(own *Own) Summary {
 		j.judgeVIP(vip) // step 3
 	}
 	s.view.TrackSince(&s.UnreachableSince, s.countLosses()) // step 4
-	s.trackRepeatedOutages()
 	j.trackCutOffs()
 	for _, vip := range s.view.VIPs() {
 		j.judgeGateway(vip) // step 5
@@ -210,6 +203,9 @@ func (s *Service) Update(own *Own) Summary {
 	summary.CutOff, summary.MayTry = j.cutOff() // step 8
 	return summary
 }
+
+// Facts returns what has been observed, without any conclusion.
+func (s *Service) Facts() *observed.Service { return &s.facts }
 
 func (s *Service) path(vip netip.Prefix) *observed.Path { return s.facts.Paths[vip] }
 

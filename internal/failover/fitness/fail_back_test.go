@@ -74,8 +74,10 @@ func TestWaitForAnEarlierNodeEnds(t *testing.T) {
 
 func TestNodesThatAreDampedTogetherReturnInOrder(t *testing.T) {
 	f := newSpare(t, inHoldDown(services.CodeDamped))
-	f.tracker.Penalise(f.v.Now)
-	f.tracker.Penalise(f.v.Now)
+	for range 2 {
+		f.tracker.Penalise(f.v.Now)
+		f.tracker.Prolong(false) // The incident ends.
+	}
 	expect(t, "code while it is damped", f.evaluate(Input{}).Code, services.CodeDamped)
 	f.advance(2 * time.Hour)
 	expect(t, "code after its own damping", f.evaluate(Input{}).Code, services.CodeFailback)

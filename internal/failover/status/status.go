@@ -50,12 +50,12 @@ type Service struct {
 	Exported Export
 	Short    time.Time // when the number of active nodes fell below the desired count
 
-	Unreachable       time.Time // when some node's path probes stopped reaching one of its VIPs
-	KeepsFailingSince time.Time // since when repeated brief outages count as one lasting outage
-	ClientsSince      time.Time // when some node began to see its clients fail
-	LANFaultAt        time.Time // when some node last began to blame the routers of its LAN
-	SteppedDownSince  time.Time // when some node stepped down
-	UndoneSince       time.Time // when some node took the service back, because clients failed at its successor
+	Unreachable      time.Time // when some node's path probes stopped reaching one of its VIPs
+	Downtime         Downtime
+	ClientsSince     time.Time // when some node began to see its clients fail
+	LANFaultAt       time.Time // when some node last began to blame the routers of its LAN
+	SteppedDownSince time.Time // when some node stepped down
+	UndoneSince      time.Time // when some node took the service back, because clients failed at its successor
 
 	PartialLoss PartialLoss
 	BehindProxy BehindProxy
@@ -133,6 +133,26 @@ type Check struct {
 
 	ServersFailing bool
 	ProgramIsGone  bool
+}
+
+// Downtime is the time in which a service's clients were not served, as this node has seen it.
+type Downtime struct {
+	Counted    time.Duration // since the daemon's start
+	GrowsSince time.Time     // the end of Counted, if clients still fail; zero otherwise
+
+	OverBudgetSince time.Time // since when the recent downtime must page; zero if it need not
+	SeriesBegan     time.Time // when the first outage began, if that downtime comes from a series of them; zero otherwise
+}
+
+// Recurs reports whether a series of outages has used up the budget, and must page at once.
+func (d Downtime) Recurs() bool { return !d.SeriesBegan.IsZero() }
+
+// Total returns the downtime from the daemon's start until now.
+func (d Downtime) Total(now time.Time) time.Duration {
+	if d.GrowsSince.IsZero() {
+		return d.Counted
+	}
+	return d.Counted + max(0, now.Sub(d.GrowsSince))
 }
 
 // CheckOf converts a health check event to a Check.

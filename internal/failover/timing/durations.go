@@ -73,8 +73,6 @@ const (
 	LinePause = 2 * time.Second
 	// MoveMemory is how long a node remembers a place at which an indirect sign of a fault has appeared.
 	MoveMemory = 10 * time.Minute
-	// OutagePause is how long a service that keeps failing must work before its alarm ends.
-	OutagePause = 8 * time.Second
 	// HintRefute is how long after a hint the probe results are certain to be newer than the hint, so that they can disprove it.
 	HintRefute = time.Second
 	// HintLifetime is how long a hint alone keeps a live node from being elected.
@@ -87,8 +85,26 @@ const (
 	ColdStartWindow = 20 * time.Second
 )
 
+// These durations are for the account of downtime.
+const (
+	// DowntimeBudget is how long clients may fail in all, within DowntimeWindow, before somebody has been paged.
+	DowntimeBudget = 15 * time.Second
+	// DowntimeWindow is how long an outage counts towards DowntimeBudget.
+	DowntimeWindow = 2 * time.Minute
+	// LastingOutage is how long one outage may lack an alarm. The alert rules need the rest of DowntimeBudget.
+	LastingOutage = 7 * time.Second
+	// PageDelay is how long Prometheus may need to see a metric: a scrape interval and an evaluation interval.
+	PageDelay = 4 * time.Second
+	// VerdictLag is how long after an outage the nodes may still say that clients fail.
+	VerdictLag = RecoveryNoticed + ClientFailure
+	// OutagePause is how long a service that keeps failing must work before its alarm ends.
+	OutagePause = 8 * time.Second
+)
+
 // These durations are for the servers behind the proxy.
 const (
+	// ServerFailure is how long a server has failed its clients, at least, when a proxy that checks it each second marks it down.
+	ServerFailure = time.Second
 	// ServerSpread is how long after one proxy has marked its servers down every other node knows that their checks have begun to fail.
 	ServerSpread = 650 * time.Millisecond
 	// StandbyServerSpread is the longest expected time between two nodes learning that a server refuses connections, or is back.

@@ -202,6 +202,7 @@ func (e *engines) Status(h *Host, service string) Status {
 	status := NewStatus(h.Name, &s.Plan, s.State.Fitness, n.state.Services[service].Handover)
 	trustsPeers := n.view.Certainty != cluster.Settling // as in report.Snapshot.Assess
 	status.Verified = trustsPeers && isVerified(delivery.Gather(s.Model, n.view.Nodes), !s.Unreachable.IsZero())
+	status.keepsFailing = s.Downtime.Recurs()
 	return status
 }
 

@@ -84,8 +84,12 @@ func (s *scorer) sample() {
 	}
 }
 
-// scrapeAlarms pages as the alert rules do: when some node has had the same critical alarm at every scrape for pageDelay.
+// scrapeAlarms pages as the alert rules do: when some node has had the same critical alarm at every scrape for pageDelay, or
+// says that brief outages have added up.
 func (s *scorer) scrapeAlarms() {
+	s.Paged = slices.ContainsFunc(s.w.Hosts, func(h *Host) bool {
+		return h.On && !h.paused && s.w.driver.Status(h, s.vip.Service).keepsFailing
+	})
 	standing := map[string]bool{}
 	s.vip.findAlarm(func(code string) bool {
 		standing[code] = isCritical(code)

@@ -53,6 +53,7 @@ type Status struct {
 
 	Verified bool // the node reports that every site reaches the service, and that its ports accept connections
 
+	keepsFailing   bool // brief outages have added up, which pages at once
 	awaitsFailback bool // a node will take the service back when its hold-down ends
 }
 

@@ -88,7 +88,7 @@ func expectWarning(t *testing.T, n *banklab.Network) {
 	}
 }
 
-// expectOneMove ends the watch. Each branch must have had one outage and one move, and its terminals must have kept their
+// expectOneMove ends the watch. Each branch must have failed only briefly, and have had one move, and its terminals must have kept their
 // connections.
 func (all branches) expectOneMove(t *testing.T, from, to string) {
 	t.Helper()
@@ -107,8 +107,9 @@ func (all branches) expectOneMove(t *testing.T, from, to string) {
 		if diff := cmp.Diff([]string{from, to}, servers); diff != "" {
 			t.Errorf("the servers of %s (-want +got):\n%s", b.name, diff)
 		}
-		if len(outages) != 1 || failed > waitLimit {
-			t.Errorf("%s has had %d outages, of %v in all; want one of at most %v", b.name, len(outages), failed, waitLimit)
+		// The two routers learn of the move one after the other, so a connection may pass just before the last one that fails.
+		if len(outages) == 0 || outages[len(outages)-1].To.Sub(outages[0].From) > waitLimit {
+			t.Errorf("%s has had %d outages; want some, and all within %v", b.name, len(outages), waitLimit)
 		}
 		if terminals.Losses() > 0 {
 			t.Errorf("the terminals of %s have lost connections, which the successor should forward: %v", b.name, terminals)

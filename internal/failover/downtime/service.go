@@ -1,0 +1,205 @@
+package downtime
+
+import (
+	"log/slog"
+	"slices"
+	"time"
+
+	"rhid/cluster"
+	"rhid/internal/api/control"
+	"rhid/internal/failover/delivery"
+	"rhid/internal/failover/observed"
+	"rhid/internal/failover/status"
+	"rhid/internal/failover/timing"
+	"rhid/internal/failover/view"
+	"rhid/services"
+)
+
+// This file enters the signs of an outage into the account. Those of lost probes have files of their own.
+//
+// Capability: reporting.
+
+// Facts is all that the account reads, besides what the nodes gossip about their probes, health and clients.
+type Facts struct {
+	Service *observed.Service
+	Network *observed.Network
+
+	// UnhealthySince is when this node's health checks began to fail, or its proxy exited. It is zero if the node is healthy.
+	UnhealthySince time.Time
+	ProxyExited    bool
+	LacksServers   bool // This node's proxy has marked its last active server down.
+	DoubtsServers  bool // Its last active servers have begun to fail their checks.
+	Disconnected   bool // This node has no BGP session and no OSPF neighbour.
+	ServesClients  bool // This node's clients are served, although probes are lost.
+}
+
+// Service is the account of one service, with the state of its signs. The zero value has no downtime.
+type Service struct {
+	account account
+	budget  budget
+	shared  sharedOutages
+
+	failingSince   time.Time // since when clients are certain to fail; zero if they are not
+	updatedAt      time.Time
+	exitedAt       time.Time // since when clients have come to this node's exited proxy
+	lackedServers  bool
+	doubtedServers bool
+	loss           probeLoss
+	lastLossEnded  time.Time
+	linkFailedAt   time.Time // when this node's own link was last seen to fail
+	cutOffSince    time.Time // since when another site that has a route answers no probe
+	cutOffEndedAt  time.Time
+}
+
+// Update adds the present state to the account, and journals the outages that this node has seen itself.
+func (s *Service) Update(v *view.Service, in *Facts) {
+	limits := limitsFor(lossTime(v))
+	s.account.forgetBefore(v.Now.Add(-limits.window))
+	if !s.failingSince.IsZero() {
+		s.account.add(period{s.updatedAt, v.Now})
+	}
+	routes := surveyRoutes(v, in)
+	isDue := !in.Service.FirstExportAt.IsZero() && !v.DrainedEverywhere()
+	lacksRoute := isDue && routes.allAreUnhealthy
+	s.shared.collect(v, &s.account)
+	// The nodes' verdicts outlast a brief outage, whose end the probes have measured.
+	isOutdated := s.loss.since.IsZero() && v.Within(s.shared.endedAt, timing.VerdictLag)
+	isShown := isDue && routes.isDisturbed && !isOutdated && failsForClients(v)
+	isAnnouncer := !in.Service.AnnouncingSince.IsZero()
+	fails := lacksRoute || isShown || (isDue && routes.losesClients)
+	if fails && s.failingSince.IsZero() && isAnnouncer {
+		s.addUnnoticed(v, in)
+	}
+	s.trackExit(v, lacksRoute && in.ProxyExited && isAnnouncer)
+	s.trackServers(v, in)
+	s.trackLoss(v, in, isDue, isShown)
+	s.trackCutOff(v, in)
+
+	v.TrackSince(&s.failingSince, fails)
+	s.updatedAt = v.Now
+	openSince := s.failingSince
+	if s.lossCounts(v) {
+		openSince = timing.Earliest(openSince, s.loss.since)
+	}
+	s.budget.judge(&v.Clock, limits, s.account.forBudget(period{openSince, v.Now}), !openSince.IsZero())
+}
+
+// addUnnoticed adds the beginning of this announcer's outage, which its health checks or its proxy's counters have found only now.
+func (s *Service) addUnnoticed(v *view.Service, in *Facts) {
+	behindProxy, _ := v.Reported(v.Node.Self()).FailsBehindProxy()
+	if began := timing.Earliest(in.UnhealthySince, behindProxy); !began.IsZero() {
+		earliest := timing.Latest(in.Service.AnnouncingSince, v.Now.Add(-timing.DowntimeBudget))
+		s.account.add(period{timing.Latest(began, earliest), v.Now})
+	}
+}
+
+// Published returns what this node gossips.
+func (s *Service) Published() cluster.BriefOutage { return s.shared.own }
+
+// LossBegan returns when the present loss of this node's probes began, or zero.
+func (s *Service) LossBegan() time.Time { return s.loss.since }
+
+// Status returns the account's results.
+func (s *Service) Status() status.Downtime {
+	d := status.Downtime{OverBudgetSince: s.budget.overSince, SeriesBegan: s.budget.seriesBegan, Counted: s.account.total}
+	if !s.failingSince.IsZero() {
+		d.GrowsSince = s.updatedAt
+	}
+	return d
+}
+
+// routes is what the live nodes say about their routes and clients.
+type routes struct {
+	allAreUnhealthy bool // No node that clients may reach passes its health checks.
+	losesClients    bool // A node with a route has no room to track new connections, or they fail behind its proxy.
+	isDisturbed     bool // Some node reports trouble, which may be an outage.
+}
+
+func surveyRoutes(v *view.Service, in *Facts) (r routes) {
+	own := v.Reported(v.Node.Self())
+	isHealthy := in.UnhealthySince.IsZero() && !in.Service.AnnouncingSince.IsZero()
+	r.note(&own)
+	for peer := range v.Node.LivePeers {
+		state := peer.Service(v.Name)
+		r.note(&state)
+		if state.IsExported() {
+			hasExited := state.Code == services.CodeNoListener
+			isHealthy = isHealthy || (state.Fitness > services.Out && !hasExited)
+		}
+	}
+	r.allAreUnhealthy = !isHealthy && (!v.HasUnheardNode() || reachesOnlyLiveNodes(v, in))
+	return r
+}
+
+func (r *routes) note(state *cluster.ServiceState) {
+	r.isDisturbed = r.isDisturbed || state.IsDisturbed()
+	_, failsBehindProxy := state.FailsBehindProxy()
+	r.losesClients = r.losesClients || (state.IsExported() && (state.ConntrackFull || failsBehindProxy))
+}
+
+// reachesOnlyLiveNodes reports whether this node's path probes are answered, and not by a node whose health is unknown.
+func reachesOnlyLiveNodes(v *view.Service, in *Facts) bool {
+	isUnheard := func(node string) bool {
+		peer := v.Node.Peer(node)
+		return peer != nil && peer.Liveness != cluster.Alive
+	}
+	return !v.DNSOnly() && in.Service.AllPaths(func(p *observed.Path) bool {
+		return len(p.Nodes) > 0 && !slices.ContainsFunc(p.Nodes, isUnheard)
+	})
+}
+
+// failsForClients reports whether the evidence from which `rhid status` derives the service's state shows failing clients.
+func failsForClients(v *view.Service) bool {
+	reports := delivery.OfView(v)
+	return slices.ContainsFunc(reports.Evidence(reports.Paths(), false), func(e control.Evidence) bool { return e.Fails() })
+}
+
+// trackExit adds the time for which clients had only this node's exited proxy. The health check may never go down for it.
+func (s *Service) trackExit(v *view.Service, isExited bool) {
+	if !isExited && !s.exitedAt.IsZero() {
+		s.addOwn(v, s.exitedAt, "the proxy on "+v.Node.Self()+" had exited")
+	}
+	v.TrackSince(&s.exitedAt, isExited)
+}
+
+// trackServers counts each loss of an announcer's last active server, because a proxy gives a server up only after it has failed for a
+// while. A server in a quick crash loop is never given up, so each time that it begins to fail its checks counts towards the budget too.
+func (s *Service) trackServers(v *view.Service, in *Facts) {
+	announced := in.Service.AnnouncingSince
+	// A standby that is cut off from its peers and servers may announce for a moment, and has no clients.
+	hasClients := !announced.IsZero() && (!v.HasUnheardNode() || v.Now.Sub(announced) > lossTime(v))
+	began := v.Now.Add(-timing.ServerFailure)
+	switch {
+	case !hasClients, v.Now.Sub(s.account.lastEnd()) < timing.VerdictLag: // The checks may only have been slower than the probes.
+	case in.LacksServers && !s.lackedServers:
+		s.addOwn(v, began, "the proxy on "+v.Node.Self()+" lost its servers")
+	case in.DoubtsServers && !s.doubtedServers:
+		s.account.suspect(period{began, v.Now})
+	}
+	s.lackedServers = in.LacksServers
+	s.doubtedServers = in.DoubtsServers
+}
+
+// addOwn adds an outage that this node has seen itself, and that has just ended. It journals the outage, and gossips a brief one.
+func (s *Service) addOwn(v *view.Service, began time.Time, why string) {
+	outage := period{began, v.Now}
+	if outage.length() == 0 {
+		return
+	}
+	s.account.add(outage)
+	record(v, control.Outage, began, why)
+	if outage.length() < briefLimit(v) {
+		s.shared.publish(outage)
+		v.Recheck()
+	}
+}
+
+// record journals a period that ends now.
+func record(v *view.Service, what string, began time.Time, why string) {
+	v.Node.Record(slog.LevelInfo, control.Event{Kind: "service", Subject: v.Name, Service: v.Name, What: what, Onset: began, Detail: why})
+}
+
+func lossTime(v *view.Service) time.Duration { return v.Node.Config().Cluster.LossTime }
+
+// briefLimit is the length from which an outage is no longer brief.
+func briefLimit(v *view.Service) time.Duration { return 2 * lossTime(v) }

@@ -1,0 +1,40 @@
+package daemons
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"rhid/internal/audit/journal"
+)
+
+func TestReportHasEachBriefOutage(t *testing.T) {
+	const (
+		gaps   = 8
+		missed = 2 // The nodes probe at the steady rate until they have seen some gaps.
+	)
+	for name, tt := range map[string]struct {
+		fault      func(*twoSites, bool)
+		gap, pause time.Duration
+	}{
+		"a node's link": {func(s *twoSites, on bool) { s.SilenceLink(s.Host("a1"), on) }, 800 * time.Millisecond, 2250 * time.Millisecond},
+		"the routers":   {func(s *twoSites, on bool) { s.StallRouter("a", on) }, time.Second, 3050 * time.Millisecond},
+	} {
+		t.Run(name, func(t *testing.T) {
+			playTwoSites(t, "reflect bfd", func(s *twoSites) {
+				for range gaps {
+					tt.fault(s, true)
+					s.watch(tt.gap)
+					tt.fault(s, false)
+					s.watch(tt.pause)
+				}
+				s.watch(15 * time.Second)
+				outages := s.availability("").Outages
+				isInexact := func(o journal.Period) bool { return (o.To.Sub(o.From) - tt.gap).Abs() > tt.gap/4 }
+				if len(outages) < gaps-missed || len(outages) > gaps || slices.ContainsFunc(outages, isInexact) {
+					t.Errorf("clients have failed %d times for %v, and the report has %+v", gaps, tt.gap, outages)
+				}
+			})
+		})
+	}
+}
