@@ -72,7 +72,7 @@ type findings struct {
 //
 // Without this rule, an active node would step down because another site is cut off, and its own site would lose the service too.
 //
-// Scripts: lone-node-keeps-its-site, filtered-lone-node-keeps-its-site.
+// Scripts: lone-node-keeps-its-site, filtered-lone-node-keeps-its-site, host-firewalls-hide-no-black-hole.
 func (j judge) mergeReports(vip netip.Prefix) (found findings) {
 	for node, report := range j.allReports(vip) {
 		if !isLoss(report) || report.SoleObserver {
@@ -104,13 +104,24 @@ func (j judge) mergeReports(vip netip.Prefix) (found findings) {
 	return found
 }
 
+// livePeersAnswer reports whether every peer that gossip reaches also answers path probes. If one does not, a firewall on the hosts may be
+// why the routers seem to have no path to it.
+func (s *Service) livePeersAnswer() bool {
+	for peer := range s.view.Node.LivePeers {
+		if !s.net.ProbesOf(peer.Name).Answers {
+			return false
+		}
+	}
+	return true
+}
+
 // mayBeRoutedHere reports whether a node's path probes arrive at this node, or are lost on a path that may lead here. See
 // mergeReports.
 func (s *Service) mayBeRoutedHere(node string, report *cluster.Path) bool {
 	if len(report.Nodes) > 0 {
 		return slices.Contains(report.Nodes, s.self())
 	}
-	if s.lossVerdicts[report.VIP].knownFilter.WholeVIP && s.net.IsCutOffFromPeers() {
+	if s.lossVerdicts[report.VIP].knownFilter.WholeVIP && s.net.IsCutOffFromPeers() && s.livePeersAnswer() {
 		return false
 	}
 	return s.countsAsSitePeer(node) || s.path(report.VIP).RouteLost()
