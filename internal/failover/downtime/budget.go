@@ -40,7 +40,7 @@ func limitsFor(lossTime time.Duration) limits {
 //
 // Somebody must be paged by the time that the outages add up to DowntimeBudget (15 s) within DowntimeWindow (2 min). One outage raises an
 // alarm after LastingOutage (7 s), for as long as it lasts. A series of outages raises one that pages without a further wait, and
-// that stands until there has been no outage for OutagePause (8 s). Prometheus may need PageDelay (4 s) to see it, so it is raised when the
+// that stands until there has been no outage for OutagePause (7 s). Prometheus may need PageDelay (4 s) to see it, so it is raised when the
 // sum would reach the budget if the last 4 s were repeated. The sum starts afresh after an outage that has used the whole budget, so that
 // the failovers which follow it page nobody.
 //
@@ -65,7 +65,7 @@ func (b *budget) judge(c *timing.Clock, l limits, outages periods, isOpen bool) 
 	switch {
 	case !isSeries, last.length() >= l.budget, !isOpen && c.Elapsed(last.to, timing.OutagePause):
 		b.seriesBegan = time.Time{}
-	case b.seriesBegan.IsZero() && !isLasting && isAboutToExceed(c, l, outages, isOpen):
+	case b.seriesBegan.IsZero() && last.length() < l.lasting && isAboutToExceed(c, l, outages, isOpen):
 		b.seriesBegan = outages[0].from
 	}
 	if isOpen {

@@ -98,7 +98,7 @@ const (
 	// VerdictLag is how long after an outage the nodes may still say that clients fail.
 	VerdictLag = RecoveryNoticed + ClientFailure
 	// OutagePause is how long a service that keeps failing must work before its alarm ends.
-	OutagePause = 8 * time.Second
+	OutagePause = 7 * time.Second
 )
 
 // These durations are for the servers behind the proxy.
