@@ -41,6 +41,7 @@ type Outcome struct {
 	State       State
 	Maintenance bool       // the service is Down only because of maintenance, and could still serve
 	Degraded    bool       // Up, but needs attention
+	OnlyFull    bool       // Degraded only because a server has no room for further clients
 	Blame       Dependency // the kind of dependency that failed, when Down
 	Detail      string     // one sentence
 	Next        time.Time  // when the outcome changes without a new result; zero for never
@@ -94,6 +95,7 @@ func (c *Composition) Judge(look Look, now time.Time) Outcome {
 	v := &view{pool: &c.pool, memory: &c.memory, look: look, now: now, maintenance: true}
 	root := v.evaluateTerm(c.term, noServer)
 	out := Outcome{State: root.State, Degraded: root.State == Up && root.Degraded, Detail: root.Why, Next: v.next}
+	out.OnlyFull = out.Degraded && root.OnlyFull
 	if c.term.Op == OpCheck {
 		out.Detail = "check " + root.ID + " is " + root.State.String() + ": " + root.reason()
 	}
@@ -183,15 +185,31 @@ func (v *view) check(t *Term, server int) Member {
 // sum is the weight of members by their state.
 type sum struct {
 	up, down, unknown int
-	abstain           int  // number of members that abstain
-	degraded          bool // a member that is up is degraded
+	abstain           int // number of members that abstain
+	degraded          degradation
 }
+
+// degradation says why some of the members that are up are degraded.
+type degradation struct{ byLoad, byFault bool }
+
+func (d *degradation) add(m *Member) {
+	switch {
+	case m.State != Up || !m.Degraded:
+	case m.OnlyFull:
+		d.byLoad = true
+	default:
+		d.byFault = true
+	}
+}
+
+func (d *degradation) exists() bool     { return d.byLoad || d.byFault }
+func (d *degradation) isOnlyFull() bool { return d.byLoad && !d.byFault }
 
 func (s *sum) add(m *Member, weight int) {
 	switch m.State {
 	case Up:
 		s.up += weight
-		s.degraded = s.degraded || m.Degraded
+		s.degraded.add(m)
 	case Down:
 		s.down += weight
 	case Unknown:
@@ -199,6 +217,11 @@ func (s *sum) add(m *Member, weight int) {
 	case Abstains:
 		s.abstain++
 	}
+}
+
+// member returns the result of a term whose operands are summed up in s.
+func (s *sum) member(id string, state State, why string) Member {
+	return Member{ID: id, State: state, Degraded: s.degraded.exists(), OnlyFull: s.degraded.isOnlyFull(), Why: why}
 }
 
 func (s *sum) total() int { return s.up + s.down + s.unknown }
@@ -233,7 +256,7 @@ func (t *Term) count(all *sum, members []Member) Member {
 		state = Abstains
 	}
 	text := fmt.Sprintf("%d of %d checks up, %d needed", all.up, all.total(), need)
-	return Member{ID: t.label(), State: state, Degraded: all.degraded, Why: withReasons(text, members)}
+	return all.member(t.label(), state, withReasons(text, members))
 }
 
 // score combines terms by weight. Between its thresholds it keeps its previous state, which is up at the start.
@@ -245,7 +268,7 @@ func (v *view) score(t *Term, server int, all *sum, members []Member) Member {
 	}
 	v.scores[scoreKey{t, server}] = state
 	text := fmt.Sprintf("score %d of 100, down below %d and up from %d on", 100*all.up/max(total, 1), t.Down, t.Up)
-	return Member{ID: t.label(), State: state, Degraded: all.degraded, Why: withReasons(text, members)}
+	return all.member(t.label(), state, withReasons(text, members))
 }
 
 // applyThresholds returns the state of an OpScore term. The score lies between low/total, if all unknown members

@@ -102,6 +102,9 @@ func (e *evaluator) observe(res Result) {
 	switch {
 	case !e.criteria.passive:
 		e.base.observe(res)
+		if e.foundFull { // A warning that outlasted the fullness would count as a fault, and could move the service.
+			e.warned = false
+		}
 		e.foundFull = res.OK && res.Full
 		e.foundIdle = res.MayHang
 		e.usesBackups = res.OnBackups

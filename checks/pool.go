@@ -34,6 +34,7 @@ type Member struct {
 	State       State
 	Why         string // one sentence
 	Degraded    bool
+	OnlyFull    bool // It is Degraded only because it has no room for further clients.
 	Maintenance bool
 }
 
@@ -43,11 +44,11 @@ type Member struct {
 func (v *view) servers(t *Term) Member {
 	members := make([]Member, len(v.pool.Servers))
 	var main, backup sum
-	degraded := false
+	var degraded degradation
 	for i, s := range v.pool.Servers {
 		m := v.evaluateTerm(t, i)
 		m.ID = s.ID
-		degraded = degraded || (m.State == Up && m.Degraded)
+		degraded.add(&m)
 		if from := v.slowStart(s.ID, m.State); !from.IsZero() {
 			m.State = Down
 			m.Why = "up again, counts from " + from.Format("15:04:05 -0700") + " on"
@@ -76,7 +77,7 @@ func (v *view) servers(t *Term) Member {
 		main.down += backup.down
 		main.unknown += backup.unknown
 		if backup.up > 0 {
-			degraded = true
+			degraded.byFault = true
 			note = " (with backup servers)" + note
 		}
 	}
@@ -91,7 +92,7 @@ func (v *view) servers(t *Term) Member {
 		note = " to come back" + note
 	}
 	text := fmt.Sprintf("%d of %d %s up, %d needed%s", main.up, main.total(), v.pool.noun(), need, note)
-	return Member{ID: "servers", State: state, Why: withReasons(text, members), Degraded: degraded}
+	return Member{ID: "servers", State: state, Why: withReasons(text, members), Degraded: degraded.exists(), OnlyFull: degraded.isOnlyFull()}
 }
 
 // slowStart returns when a recovered server starts to count, or zero if it is not in slow start.

@@ -239,7 +239,7 @@ func (e *everyAddress) join(addrs []netip.Addr, results []Result) (out Result) {
 		return out
 	}
 	out.OK = true
-	out.Degraded = all.degraded || all.down > 0
+	out.Degraded = all.degraded.exists() || all.down > 0
 	out.Cause = CauseNone
 	return out
 }

@@ -51,8 +51,9 @@ cluster:
   # pass. (default 7847)
   probe_port: 7847
   # Each standby tests whether it would accept clients (docs/how-to/standbys.md), so that you learn of a wrong
-  # firewall rule or listener before a failover. rhid adds rules to the host's kernel for this.
-  standby_probes: false
+  # firewall rule or listener before a failover. rhid adds rules to the host's kernel for this, and a standby that
+  # cannot have them stays untested. Without path probes, the default is `false`. (default true)
+  standby_probes: true
   # Path probes or service probes must be lost for this long before rhid moves a service. A shorter time ends an
   # outage sooner, but lets a brief disturbance cause a failover. (default 2s)
   loss_time: 2s
@@ -253,8 +254,9 @@ bgp:
   # appear within this time. Otherwise it counts as refused, and another node takes over. (default 3s)
   accept_timeout: 3s
   # While the session with a router is down, rhid keeps the host's static routes off that router, if they have a
-  # next hop at another one. Set it on hosts with a routed link to each of two routers (docs/how-to/bgp.md).
-  track_gateways: false
+  # next hop at another one. That matters on hosts with a routed link to each of two routers (docs/how-to/bgp.md).
+  # (default true)
+  track_gateways: true
 
 # This section starts a collector for the BGP Monitoring Protocol (RFC 7854), by which routers tell rhid which
 # routes they have accepted. Without it, there is no collector.
@@ -287,7 +289,9 @@ kernel:
   # This lets rhid read the routing daemon's OSPF database, because a kernel route alone does not prove that the
   # VIP is advertised. A route then counts only once it is in that database.
   readback:
-    # rhid asks these routing daemons on the host. By default it asks none. (frr, bird)
+    # rhid asks these routing daemons on the host, and none if you write `[]`. By default it asks those that run
+    # OSPF when it starts, if it may open their sockets. Only a daemon that is named here decides the costs, the
+    # spacing and the printed configurations. (frr, bird)
     from: [frr]
     # rhid asks the routing daemon this often while no route is changing. (default 1s)
     interval: 1s
@@ -296,7 +300,7 @@ kernel:
     # BIRD's control socket has this path. rhid must be in the group `bird` to use it. (default /run/bird/bird.ctl)
     bird_socket: /run/bird/bird.ctl
   # rhid waits this long between two changes of one route, because OSPF delays or drops faster updates. The
-  # default is 1.1 s, or 5.1 s with read-back from BIRD. Set 5.1 s yourself for BIRD without read-back.
+  # default is 1.1 s, or 5.1 s if `kernel.readback.from` names BIRD.
   spacing: 1.1s
   # A watchdog process removes the routes within one to two seconds if the daemon dies or hangs. Without it, OSPF
   # goes on advertising a VIP whose health nobody checks. (default true)
@@ -563,7 +567,9 @@ sites:
           # test the active node instead of itself.
           allow_vip: false
           # rhid reads the accept queue of a TCP server on this host, to tell a full server from a hung one. A full server
-          # is only degraded and keeps its route, because the load would fill the next node too. A hung server is down.
+          # is only degraded and keeps its route, because the load would fill the next node too. A hung server is down. By
+          # default this is on if the check connects to `self`, a loopback address, a VIP, a node's address or a container
+          # on a default network.
           watch_backlog: false
           # With `watch_backlog`, state here how many connections the server can hold. From three quarters of that, a
           # wrong answer means that it is full, not broken. For nginx, use `worker_processes` times `worker_connections`.
@@ -925,17 +931,17 @@ checks:
     # `none` turns the test off.
     frontend: branches
     # The check is degraded while a connection or rate limit of HAProxy locks out new clients, so that you learn of
-    # a full proxy.
-    watch_maxconn: false
+    # a full proxy. A check without a frontend, or with `invert`, does without this. (default true)
+    watch_maxconn: true
     # Another node takes over as soon as HAProxy exits, without waiting for `fall`. A restart is then a move, and a
-    # reload is not. The key needs `socket`.
+    # reload is not. A check without `socket`, or with `invert`, does without this. (default true)
     watch_exit: true
     # The check reads the state of the servers four times a second, and does not wait for `fall` or `rise`, because
     # HAProxy has confirmed it. A node that has only backup servers left gives way to a node that has active ones. A
-    # backend without servers fails.
+    # backend without servers fails, so turn this off for one that answers by itself. A check with `invert` does
+    # without this. (default true)
     watch_servers: true
-    # At least this many servers must be up, not counting backups. By default HAProxy's own verdict decides, which
-    # is "up" even for a backend without servers.
+    # At least this many servers must be up, not counting backups. By default one server is enough, even a backup.
     min_servers: 1
     # The servers that are up must have at least this percentage of the weight. Backups do not count, nor do the
     # spare slots of a `server-template`, for which DNS has no further address, or which have `check` and are
@@ -968,12 +974,15 @@ checks:
     backend: atm
     # The check judges only this server of the backend. By default it judges the whole backend.
     server: a
+    watch_maxconn: false
+    watch_exit: false
   haproxy-page-password:
     type: haproxy
     user: ops
     # The check logs in with this password. Prefer `password_file`, which keeps it out of the configuration.
     password: "<password>"
     backend: atm
+    watch_exit: false
   haproxy-traffic:
     type: haproxy-rate
     # The check reads HAProxy's runtime socket at this path, and then needs no target. The level `user` is enough.
@@ -1102,9 +1111,9 @@ checks:
       REGION: north
     # The command runs as this user. The default is the user of `rhid-exec.service`.
     user: nobody
-    # Exit status 1 is a warning in the Nagios convention, and counts as up by default. Set `fail` for `pgrep`,
-    # `grep` and most scripts, which report a failure that way. (ok, fail; default ok)
-    warning_is: ok
+    # This says what exit status 1 means. `pgrep`, `grep` and most scripts report a failure that way. Write `ok` for
+    # a Nagios plugin, where it is only a warning. (ok, fail; default fail)
+    warning_is: fail
   pay-db:
     type: postgres
     address: "10.9.1.5:5432"
@@ -1182,9 +1191,9 @@ checks:
     pid_file: /run/haproxy.pid
     # At least this many processes with the name must be running. (default 1)
     min: 1
-    # Another node takes over as soon as the process exits, without waiting for `fall`. Use it for a proxy such as
-    # nginx.
-    watch_exit: false
+    # Another node takes over as soon as the process exits, without waiting for `fall`. A restart is then a move. A
+    # check with `invert` does without this. (default true)
+    watch_exit: true
   proxy-unit:
     type: unit
     # The check asks systemd about this unit, such as `haproxy.service`. (required)
@@ -1576,8 +1585,9 @@ services:
               - check: uplink
               - check: own-script
     # This decides what happens when the health check passes with a warning, such as high latency. `alarm` only
-    # reports it, `standby` moves the service if a healthy node is left, and `down` treats it as a failure. (alarm,
-    # standby, down; default alarm)
+    # reports it, `standby` moves the service if a healthy node is left, and `down` treats it as a failure. A server
+    # that is only full keeps its route in any case, because the load would follow it. (alarm, standby, down;
+    # default alarm)
     degraded: alarm
     # Set this if only one node passes the health check at a time, as with a database's primary. rhid then does not
     # report the failing check of the other nodes as a fault.
@@ -1595,10 +1605,11 @@ services:
       # and routers that weight their routes (docs/how-to/groups.md). With 0, there are no steps.
       ramp: 0s
     # This decides what happens when the health check fails on every node. `withdraw` removes the route. `keep`
-    # leaves the last route in place, in case the check is wrong. That route moves only if its node's proxy exits or
-    # hangs, to a node whose proxy runs. `announce` also lets a failed node start to announce if no node does.
-    # (withdraw, keep, announce; default withdraw)
-    all_down: withdraw
+    # leaves the last route in place at the worst rank, in case the check is wrong. That route moves only if its
+    # node's proxy exits or hangs, to a node whose proxy runs. `announce` also lets a failed node start to announce
+    # if no node does. The default is `withdraw` for a node without peers, and in a few other cases
+    # (docs/reference/failure-cases.md). (withdraw, keep, announce; default keep)
+    all_down: keep
     # This keeps a node that fails again and again on standby, so that clients are not moved back and forth.
     damping:
       # Each failure adds this much to the node's penalty. Set 0 to turn damping off. (default 1000)
@@ -1688,8 +1699,9 @@ groups:
 # default one. Create the device before rhid starts.
 vrf: default
 
-# While the running configuration has this key set, a change that removes a service, VIP, node or DNS name needs
-# `--yes`. That keeps an outdated file from withdrawing services.
+# A change that removes a service, VIP, node or DNS name needs `--yes`, so that an outdated or mistyped file
+# cannot withdraw services. The value in the running configuration decides, so turning this off needs `--yes`
+# too. (default true)
 confirm_removals: true
 
 # This section tunes the tunnel between the nodes (docs/how-to/connections.md) that `services.keep_connections`

@@ -31,9 +31,9 @@ type execOptions struct {
 	// The command runs as this user. The default is the user of `rhid-exec.service`.
 	User string `yaml:"user"`
 
-	// Exit status 1 is a warning in the Nagios convention, and counts as up by default. Set `fail` for `pgrep`, `grep` and most
-	// scripts, which report a failure that way.
-	WarningIs string `yaml:"warning_is" default:"ok" enum:"ok,fail"`
+	// This says what exit status 1 means. `pgrep`, `grep` and most scripts report a failure that way. Write `ok` for a Nagios plugin,
+	// where it is only a warning.
+	WarningIs string `yaml:"warning_is" default:"fail" former:"ok" enum:"ok,fail"`
 }
 
 const (
@@ -81,7 +81,7 @@ type execProbe struct {
 
 func (o *execOptions) Prober(t checks.Target) (checks.Prober, error) {
 	p := &execProbe{
-		Argv: o.Command, Env: o.environment(t), WarnOK: o.WarningIs != "fail", Limit: t.Within(), Within: t.Limit, VRF: vrf.Name(t.VRF),
+		Argv: o.Command, Env: o.environment(t), WarnOK: o.WarningIs == "ok", Limit: t.Within(), Within: t.Limit, VRF: vrf.Name(t.VRF),
 	}
 	if o.Shell {
 		p.Argv = []string{"/bin/sh", "-c", o.Command[0]}

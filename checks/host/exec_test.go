@@ -20,7 +20,9 @@ import (
 	"rhid/checks/checktest"
 )
 
-func sh(script string) *execOptions { return &execOptions{Command: []string{script}, Shell: true} }
+func sh(script string) *execOptions {
+	return &execOptions{Command: []string{script}, Shell: true, WarningIs: "ok"}
+}
 
 func TestExecStatus(t *testing.T) {
 	strict := sh("echo low; exit 1")

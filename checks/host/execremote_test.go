@@ -24,7 +24,7 @@ func TestExecThroughServer(t *testing.T) {
 		t.Helper()
 		ctx, cancel := context.WithTimeout(ctx, within)
 		defer cancel()
-		p, err := (&execOptions{Shell: true, Command: []string{script}}).Prober(checks.Target{Limit: within})
+		p, err := (&execOptions{Shell: true, Command: []string{script}, WarningIs: "ok"}).Prober(checks.Target{Limit: within})
 		if err != nil {
 			t.Fatal(err)
 		}

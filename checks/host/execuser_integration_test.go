@@ -78,7 +78,7 @@ func TestExecAsAnotherUser(t *testing.T) {
 	if err := os.WriteFile(key, []byte("secret"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	o := execOptions{User: "nobody", Shell: true, Command: []string{"id -un; id -G | wc -w >&2; test ! -r " + key}}
+	o := execOptions{User: "nobody", Shell: true, WarningIs: "ok", Command: []string{"id -un; id -G | wc -w >&2; test ! -r " + key}}
 	if res := runExec(t, o); !res.OK || res.Detail != "nobody" {
 		t.Errorf("as nobody: %+v", res)
 	}

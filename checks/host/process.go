@@ -35,8 +35,9 @@ type processOptions struct {
 	// At least this many processes with the name must be running.
 	Min int `yaml:"min" default:"1" min:"0"`
 
-	// Another node takes over as soon as the process exits, without waiting for `fall`. Use it for a proxy such as nginx.
-	WatchExit bool `yaml:"watch_exit"`
+	// Another node takes over as soon as the process exits, without waiting for `fall`. A restart is then a move. A check with
+	// `invert` does without this.
+	WatchExit bool `yaml:"watch_exit" default:"true" former:"false"`
 }
 
 func (o *processOptions) Problems() checks.Problems {
@@ -54,6 +55,13 @@ func (o *processOptions) Problems() checks.Problems {
 		ps.Add("min", "%d must be 1 with pid_file", o.Min)
 	}
 	return ps
+}
+
+// AdaptDefaults turns off watch_exit for an inverted check, to which an exit is no failure.
+func (o *processOptions) AdaptDefaults(isWritten func(key string) bool, isInverted bool) {
+	if isInverted && !isWritten("watch_exit") {
+		o.WatchExit = false
+	}
 }
 
 // WatchesExit reports whether the check notices the exit of its process at once.

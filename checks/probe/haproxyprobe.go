@@ -19,19 +19,19 @@ type haproxyOptions struct {
 	Frontend string `yaml:"frontend"`
 
 	// The check is degraded while a connection or rate limit of HAProxy locks out new clients, so that you learn of a full proxy.
-	WatchMaxconn bool `yaml:"watch_maxconn"`
+	// A check without a frontend, or with `invert`, does without this.
+	WatchMaxconn bool `yaml:"watch_maxconn" default:"true" former:"false"`
 
 	// Another node takes over as soon as HAProxy exits, without waiting for `fall`. A restart is then a move, and a reload is not.
-	// The key needs `socket`.
-	WatchExit bool `yaml:"watch_exit"`
+	// A check without `socket`, or with `invert`, does without this.
+	WatchExit bool `yaml:"watch_exit" default:"true" former:"false"`
 
 	// The check reads the state of the servers four times a second, and does not wait for `fall` or `rise`, because HAProxy has
 	// confirmed it. A node that has only backup servers left gives way to a node that has active ones. A backend without servers
-	// fails.
-	WatchServers bool `yaml:"watch_servers"`
+	// fails, so turn this off for one that answers by itself. A check with `invert` does without this.
+	WatchServers bool `yaml:"watch_servers" default:"true" former:"false"`
 
-	// At least this many servers must be up, not counting backups. By default HAProxy's own verdict decides, which is "up" even for
-	// a backend without servers.
+	// At least this many servers must be up, not counting backups. By default one server is enough, even a backup.
 	MinServers int `yaml:"min_servers" min:"0" max:"4096"`
 
 	// The servers that are up must have at least this percentage of the weight. Backups do not count, nor do the spare slots of a
@@ -67,7 +67,7 @@ func (o *haproxyOptions) Problems() checks.Problems {
 	if strings.ContainsAny(o.Frontend, haproxySeparators) {
 		ps.Add("frontend", "%q is not the name of a frontend", o.Frontend)
 	}
-	if o.WatchMaxconn && (o.Frontend == "none" || (o.Frontend == "" && o.Server != "")) {
+	if o.WatchMaxconn && !o.hasFrontend() {
 		ps.Add("watch_maxconn", "needs a frontend; name it with frontend")
 	}
 	if o.WatchExit && o.Socket == "" {
@@ -76,16 +76,33 @@ func (o *haproxyOptions) Problems() checks.Problems {
 	return ps
 }
 
-// UnderLoad says how heavy load affects the check. limit is the key of a setting that makes load fail the check,
-// or "" if there is none. degrades reports whether load can degrade the check.
-func (o *haproxyOptions) UnderLoad() (limit string, degrades bool) {
+func (o *haproxyOptions) hasFrontend() bool {
+	return o.Frontend != "none" && (o.Frontend != "" || o.Server == "")
+}
+
+// AdaptDefaults turns off the defaults that this check cannot use. An inverted check asks for a failure, so they mean nothing to it.
+func (o *haproxyOptions) AdaptDefaults(isWritten func(key string) bool, isInverted bool) {
+	if !isWritten("watch_maxconn") && (isInverted || !o.hasFrontend()) {
+		o.WatchMaxconn = false
+	}
+	if !isWritten("watch_exit") && (isInverted || o.Socket == "") {
+		o.WatchExit = false
+	}
+	if !isWritten("watch_servers") && isInverted {
+		o.WatchServers = false
+	}
+}
+
+// LoadLimit returns the key of a setting that makes heavy load fail the check, or "" if there is none.
+func (o *haproxyOptions) LoadLimit() string {
 	switch {
 	case o.MaxSessions > 0:
-		limit = "max_sessions"
+		return "max_sessions"
 	case o.MaxQueue > 0:
-		limit = "max_queue"
+		return "max_queue"
+	default:
+		return ""
 	}
-	return limit, o.WatchMaxconn
 }
 
 // WatchesExit reports whether the check notices HAProxy's exit at once.

@@ -44,13 +44,13 @@ func hostRows() []Row {
 			Grade:   GradeWarning, Command: readRunbook,
 			English: Text{
 				Title:   "Routes are not read back",
-				Meaning: "FRR or BIRD carries the VIPs into OSPF, but rhid does not verify that it has the routes.",
-				Advice:  "Name the routing daemon in `kernel.readback.from`.",
+				Meaning: "FRR or BIRD was not running when rhid started, so rhid does not verify that it has the routes.",
+				Advice:  "Name the routing daemon in `kernel.readback.from`, or drain the node and restart rhid.",
 			},
 			Chinese: Text{
 				Title:   "未回读",
-				Meaning: "FRR 或 BIRD 负责把 VIP 引入 OSPF，但 rhid 没有核实它确实持有这些路由。",
-				Advice:  "在 `kernel.readback.from` 中指定路由守护进程。",
+				Meaning: "rhid 启动时 FRR 或 BIRD 尚未运行，因此 rhid 没有核实它确实持有这些路由。",
+				Advice:  "在 `kernel.readback.from` 中指定路由守护进程，或排空该节点后重启 rhid。",
 			},
 			Links: []string{"how-to/ospf.md#read-back"},
 		},

@@ -238,21 +238,6 @@ func redundancyRows() []Row {
 			Links: []string{"how-to/standbys.md"},
 		},
 		{
-			Code: "check-warning", Severity: Warning, Scope: OneNode, Headline: Healthy, FromDrift: false,
-			Follows: nil,
-			Grade:   GradeWarning, Command: readRunbook,
-			English: Text{
-				Title:   "A check's warning counts as up",
-				Meaning: "An `exec` check exits with status 1, which counts as up because `warning_is` is not set. The service may be dead.",
-				Advice:  "Set `warning_is: fail` in the check, or `warning_is: ok` if it is a Nagios plugin.",
-			},
-			Chinese: Text{
-				Title:   "检查警告",
-				Meaning: "`exec` 检查的退出码为 1，因未设置 `warning_is` 而被视为正常。服务可能已经故障。",
-				Advice:  "设置 `warning_is: fail`；Nagios 插件则设置 `warning_is: ok`。",
-			},
-		},
-		{
 			Code: "certificate-expiring", Severity: Warning, Scope: OneNode, Headline: Healthy, FromDrift: false,
 			Follows: nil,
 			Grade:   GradeWarning, Command: readRunbook,

@@ -311,7 +311,7 @@ The configurations for FRR and BIRD are tested on the real programs. The others
 				o.OSPFPassword = func() (string, error) { return cfg.Kernel.OSPF.Password(read) }
 			}
 			text, err := routerconf.Write(cfg, o)
-			if err != nil {
+			if err = cmp.Or(err, routerconf.CheckRanksHaveCosts(cfg, o)); err != nil {
 				return usageError{err}
 			}
 			if assumed := routerconf.AssumedLink(cfg, o); assumed != nil {

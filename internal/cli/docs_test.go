@@ -297,13 +297,13 @@ func TestManualExamplesAreValid(t *testing.T) {
 }
 
 func TestManualExampleWithAWarningIsRefused(t *testing.T) {
-	const risky = `{type: tcp, address: "self:8001"}`
+	const risky = `{type: tcp, address: "self:3306"}`
 	for _, b := range []block{
 		{"a named check", "yaml", "checks:\n  atm: " + risky + "\n"},
 		{"a service", "yaml fragment", "services:\n  - {name: atm, vips: [10.255.0.10/32], order: [a1, a2], check: " + risky + "}\n"},
 	} {
-		if err := b.check(t); err == nil || !strings.Contains(err.Error(), "warning: an overload") {
-			t.Errorf("%s: got %v, want the warning about overload", b.at, err)
+		if err := b.check(t); err == nil || !strings.Contains(err.Error(), "warning: each check connects") {
+			t.Errorf("%s: got %v, want the warning about logins", b.at, err)
 		}
 	}
 }

@@ -58,7 +58,7 @@ func newReloadCmd() *cobra.Command {
 	})
 	cmd.Flags().BoolVar(&dry, "dry-run", false, "only show what would move, or why it would be refused")
 	cmd.Flags().BoolVar(&request.Force, "force", false, "reload even if a service would have no node left to serve it")
-	cmd.Flags().BoolVar(&request.Yes, "yes", false, "confirm the removals, if the running configuration has confirm_removals")
+	cmd.Flags().BoolVar(&request.Yes, "yes", false, "confirm that services, VIPs or nodes are to be removed")
 	cmd.Flags().DurationVar(&wait, "wait", 0, "wait this long for every service to be announced as configured")
 	cmd.Flags().DurationVar(&request.ConfirmWithin, "confirm", 0, "roll back unless rhid confirm follows within this time")
 	return withOutputFlag(cmd)

@@ -21,6 +21,7 @@ func reviewPlan(cmd *cobra.Command, plan *rollout.Plan, routers routerChanges, f
 		fmt.Fprintln(p)
 	}
 	printRemovals(p, plan.Losses)
+	printNewDefaults(p, plan.NewDefaults)
 	if dry || p.wide() {
 		routers.printAll(p)
 	} else {
@@ -94,4 +95,16 @@ func printRemovals(p page, removals []string) {
 	if len(removals) > 0 {
 		fmt.Fprintln(p)
 	}
+}
+
+func printNewDefaults(p page, defaults rollout.NewDefaults) {
+	if len(defaults.Changes) == 0 {
+		return
+	}
+	p.say("NEW DEFAULTS apply on %s after a restart with this release; to keep an old value, write it in the file:",
+		prose.List(defaults.Nodes, 5))
+	for _, line := range joinEqualChanges(defaults.Changes) {
+		p.say("  %s", line)
+	}
+	fmt.Fprintln(p)
 }

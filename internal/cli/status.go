@@ -40,7 +40,7 @@ connections. The exit status is 1 if one is down. With --wait, it ends when the
 servers of --empty have no connection and take no new one, and those of --up pass
 the checks of every node. Give each by its name, its address or a subnet.
 
-"standbys" shows whether each standby would accept clients, with cluster.standby_probes.
+"standbys" shows whether each standby would accept clients.
 With --wait it ends a routine job: it waits until every standby has been tested again,
 and exits 1 unless each of them could take over. Alarms then do not count.
 
@@ -150,7 +150,7 @@ func printNetwork(p page, s control.Status, parts []string, now time.Time) {
 		printStandbys(p, &s, !all)
 	}
 	if !all && show("standbys") && !slices.ContainsFunc(s.Services, func(s control.Service) bool { return isProbed(&s) }) {
-		p.say("no standby is tested: the file has none, or cluster.standby_probes is not set")
+		p.say("no standby is tested: the file has none, or cluster.standby_probes is off")
 	}
 	if show("paths") {
 		printPaths(p, s.Services, !all)

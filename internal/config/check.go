@@ -38,6 +38,7 @@ func (c *Check) UnmarshalNode(d *strict.Decoder, n *strict.Node) {
 	c.Options = typ.New()
 	d.DecodeFields(n, false, c, c.Options)
 	c.Type = typ.Name
+	c.adaptOptionDefaults(n)
 }
 
 // Types returns all check types, in the order of the manual.
@@ -163,7 +164,8 @@ type Check struct {
 	AllowVIP bool `yaml:"allow_vip"`
 
 	// rhid reads the accept queue of a TCP server on this host, to tell a full server from a hung one. A full server is only
-	// degraded and keeps its route, because the load would fill the next node too. A hung server is down.
+	// degraded and keeps its route, because the load would fill the next node too. A hung server is down. By default this is on if
+	// the check connects to `self`, a loopback address, a VIP, a node's address or a container on a default network.
 	WatchBacklog bool `yaml:"watch_backlog"`
 
 	// With `watch_backlog`, state here how many connections the server can hold. From three quarters of that, a wrong answer means

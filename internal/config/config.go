@@ -81,9 +81,9 @@ type Config struct {
 	// the device before rhid starts.
 	VRF string `yaml:"vrf"`
 
-	// While the running configuration has this key set, a change that removes a service, VIP, node or DNS name needs `--yes`. That
-	// keeps an outdated file from withdrawing services.
-	ConfirmRemovals bool `yaml:"confirm_removals"`
+	// A change that removes a service, VIP, node or DNS name needs `--yes`, so that an outdated or mistyped file cannot withdraw
+	// services. The value in the running configuration decides, so turning this off needs `--yes` too.
+	ConfirmRemovals bool `yaml:"confirm_removals" default:"true" former:"false"`
 
 	// This section tunes the [tunnel between the nodes](../how-to/connections.md) that
 	// [`services.keep_connections`](#serviceskeep_connections) uses. You need it only if a default collides with something else on
@@ -149,8 +149,9 @@ type Cluster struct {
 	ProbePort int `yaml:"probe_port" default:"7847" min:"1" max:"65535"`
 
 	// Each standby [tests whether it would accept clients](../how-to/standbys.md), so that you learn of a wrong firewall rule or
-	// listener before a failover. rhid adds rules to the host's kernel for this.
-	StandbyProbes bool `yaml:"standby_probes"`
+	// listener before a failover. rhid adds rules to the host's kernel for this, and a standby that cannot have them stays untested.
+	// Without path probes, the default is `false`.
+	StandbyProbes bool `yaml:"standby_probes" default:"true" former:"false"`
 
 	// Path probes or service probes must be lost for this long before rhid moves a service. A shorter time ends an outage sooner,
 	// but lets a brief disturbance cause a failover.
@@ -292,8 +293,8 @@ type BGP struct {
 	AcceptTimeout time.Duration `yaml:"accept_timeout" default:"3s" min:"1s" max:"1m"`
 
 	// While the session with a router is down, rhid keeps the host's static routes off that router, if they have a next hop at
-	// another one. Set it on hosts with [a routed link to each of two routers](../how-to/bgp.md#a-routed-link-to-each-router).
-	TrackGateways bool `yaml:"track_gateways"`
+	// another one. That matters on hosts with [a routed link to each of two routers](../how-to/bgp.md#a-routed-link-to-each-router).
+	TrackGateways bool `yaml:"track_gateways" default:"true" former:"false"`
 }
 
 // BMP is the collector (RFC 7854) to which routers report the VIP routes that they accepted.
@@ -332,7 +333,7 @@ type Kernel struct {
 	Readback Readback `yaml:"readback"`
 
 	// rhid waits this long between two changes of one route, because OSPF delays or drops faster updates. The default is 1.1 s, or
-	// 5.1 s with read-back from BIRD. Set 5.1 s yourself for BIRD without read-back.
+	// 5.1 s if [`kernel.readback.from`](#kernelreadbackfrom) names BIRD.
 	Spacing time.Duration `yaml:"spacing" min:"1ms" max:"1m"`
 
 	// A watchdog process removes the routes within one to two seconds if the daemon dies or hangs. Without it, OSPF goes on
@@ -354,7 +355,8 @@ type Kernel struct {
 
 // Readback selects the local routing daemons to query, and their sockets.
 type Readback struct {
-	// rhid asks these routing daemons on the host. By default it asks none.
+	// rhid asks these routing daemons on the host, and none if you write `[]`. By default it asks those that run OSPF when it starts,
+	// if it may open their sockets. Only a daemon that is named here decides the costs, the spacing and the printed configurations.
 	From []string `yaml:"from" enum:"frr,bird"`
 
 	// rhid asks the routing daemon this often while no route is changing.
@@ -648,7 +650,8 @@ type Service struct {
 	Check CheckRef `yaml:"check" required:"true"`
 
 	// This decides what happens when the health check passes with a warning, such as high latency. `alarm` only reports it,
-	// `standby` moves the service if a healthy node is left, and `down` treats it as a failure.
+	// `standby` moves the service if a healthy node is left, and `down` treats it as a failure. A server that is only full keeps its
+	// route in any case, because the load would follow it.
 	Degraded string `yaml:"degraded" default:"alarm" enum:"alarm,standby,down"`
 
 	// Set this if only one node passes the health check at a time, as with a database's primary. rhid then does not report the
@@ -659,9 +662,10 @@ type Service struct {
 	Failback Failback `yaml:"failback"`
 
 	// This decides what happens when the health check fails on every node. `withdraw` removes the route. `keep` leaves the last
-	// route in place, in case the check is wrong. That route moves only if its node's proxy exits or hangs, to a node whose proxy runs.
-	// `announce` also lets a failed node start to announce if no node does.
-	AllDown string `yaml:"all_down" default:"withdraw" enum:"withdraw,keep,announce"`
+	// route in place at the worst rank, in case the check is wrong. That route moves only if its node's proxy exits or hangs, to a node
+	// whose proxy runs. `announce` also lets a failed node start to announce if no node does. The default is `withdraw` for a node
+	// without peers, and [in a few other cases](failure-cases.md#every-node-fails).
+	AllDown string `yaml:"all_down" default:"keep" former:"withdraw" enum:"withdraw,keep,announce"`
 
 	// This keeps a node that fails again and again on standby, so that clients are not moved back and forth.
 	Damping services.Damping `yaml:"damping"`
@@ -704,6 +708,11 @@ type Service struct {
 
 // KeepsRoute reports whether a node still announces the service while the service fails on all nodes.
 func (s *Service) KeepsRoute() bool { return s.AllDown == "keep" || s.AllDown == "announce" }
+
+// HidesRouteFromFRR reports whether a VIP is both a kernel route and an address, whose connected route FRR prefers.
+func (s *Service) HidesRouteFromFRR() bool {
+	return s.HasVia(ViaKernel) && s.VIP.Mode == "address" && s.VIP.Bind != "never"
+}
 
 // Failback configures when a recovered node takes the service back.
 type Failback struct {

@@ -36,7 +36,7 @@ services:
 `
 
 func parseDNSExample(node string, replacements ...string) (*Config, error) {
-	return parse("rhid.yaml", []byte(strings.NewReplacer(replacements...).Replace(dnsExample)), node, nil, nil)
+	return currentDefaults.parse("rhid.yaml", []byte(strings.NewReplacer(replacements...).Replace(dnsExample)), node, nil, nil)
 }
 
 func TestDNSShowAndDiff(t *testing.T) {

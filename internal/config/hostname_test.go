@@ -16,7 +16,7 @@ func TestNodeForHost(t *testing.T) {
 
 func TestQualifiedHostNameSelectsTheNodesVariables(t *testing.T) {
 	text := apply(t, []edit{{"lb-1", "lb-1, vars: {g: one}"}, {"lb-2", "lb-2, vars: {g: two}"}, {"", "control: {group: '${g}'}\n"}})
-	cfg, err := parse("rhid.yaml", []byte(text), "lb-2.bank.example", nil, nil)
+	cfg, err := currentDefaults.parse("rhid.yaml", []byte(text), "lb-2.bank.example", nil, nil)
 	if err != nil || cfg.Control.Group != "two" {
 		t.Errorf("got %v, %v", cfg, err)
 	}

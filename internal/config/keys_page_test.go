@@ -282,7 +282,7 @@ func (p *keysPage) describeValue(key strict.FieldInfo) string {
 		facts = append(facts, "*Default:* `["+strings.ReplaceAll(key.Default, ",", ", ")+"]`")
 	case key.Default != "":
 		facts = append(facts, "*Default:* `"+key.Default+"`")
-	case key.Type.Kind() == reflect.Bool:
+	case key.Type.Kind() == reflect.Bool && key.Name != "watch_backlog": // Its default depends on the target.
 		facts = append(facts, "*Default:* `false`")
 	}
 	return strings.Join(facts, ". ") + "."

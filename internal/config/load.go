@@ -26,31 +26,36 @@ var ErrUnreadable = errors.New("reading the configuration")
 
 // Load reads, completes and validates the configuration for the named node, or for the first node if none
 // has that name. It also checks the password files. The error is of type Errors, or wraps ErrUnreadable.
-func Load(path, node string) (*Config, error) { return load(path, node, ReadFile, ReadFile) }
+func Load(path, node string) (*Config, error) {
+	return currentDefaults.load(path, node, ReadFile, ReadFile)
+}
 
 // LoadAlone is like Load, but reads only the file and its includes.
-func LoadAlone(path, node string) (*Config, error) { return load(path, node, ReadFile, nil) }
+func LoadAlone(path, node string) (*Config, error) {
+	return currentDefaults.load(path, node, ReadFile, nil)
+}
 
-func load(path, node string, readSource, readFile func(string) ([]byte, error)) (*Config, error) {
+func (defaults defaultSet) load(path, node string, readSource, readFile func(string) ([]byte, error)) (*Config, error) {
 	data, err := readSource(path)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrUnreadable, err)
 	}
-	return parse(path, data, node, readSource, readFile)
+	return defaults.parse(path, data, node, readSource, readFile)
 }
 
 // Parse completes and validates a configuration, which cannot include files. file is only used in
 // messages. readFile reads the password files that the configuration names; nil skips them. The error is
 // of type Errors.
 func Parse(file string, data []byte, readFile func(string) ([]byte, error)) (*Config, error) {
-	return parse(file, data, "", nil, readFile)
+	return currentDefaults.parse(file, data, "", nil, readFile)
 }
 
-func parseAsWritten(file string, data []byte, node string, include, readFile func(string) ([]byte, error)) (*Config, error) {
+func (defaults defaultSet) parseAsWritten(file string, data []byte, node string, include, readFile func(string) ([]byte, error)) (*Config, error) {
 	doc, err := strict.Read(file, data)
 	if err != nil {
 		return nil, err
 	}
+	doc.UsesFormerDefaults = defaults == formerDefaults
 	cfg := new(Config)
 	root := doc.Root
 	written := doc.Root
@@ -101,8 +106,6 @@ type Written struct {
 	// Ambiguities lists the settings whose meaning an earlier release guessed. They fail a check of the file and a
 	// reload, but not a start, because the file may have been in use before an upgrade.
 	Ambiguities Errors
-
-	LenientChecks []string // sorted names of the exec checks that leave warning_is at its default
 
 	// Shared has a short digest of each top-level key, for comparison between nodes. In host-local keys, a
 	// variable counts by its name instead of its value.

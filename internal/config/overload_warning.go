@@ -110,13 +110,11 @@ func (c *Config) overloadFault(service strict.Path, s *Service, leaf Leaf) (faul
 		at = service.With("check")
 	}
 	var limit string
-	var degrades bool
-	if o, ok := check.Options.(interface{ UnderLoad() (string, bool) }); ok {
-		limit, degrades = o.UnderLoad()
+	if o, ok := check.Options.(interface{ LoadLimit() string }); ok {
+		limit = o.LoadLimit()
 	}
 	const separate = "move it to a check that the top-level key overload names"
 	local := c.allOnOwnHost(leaf.Targets)
-	degrades = degrades || check.WatchBacklog || (local && check.Latency != nil)
 	switch {
 	case check.Type == "load":
 		return overloadFault{at: at, cause: "this check fails on a busy host", fix: separate}, true
@@ -124,8 +122,8 @@ func (c *Config) overloadFault(service strict.Path, s *Service, leaf Leaf) (faul
 		return overloadFault{at: at, cause: "this check fails on a busy link", fix: separate}, true
 	case limit != "":
 		return overloadFault{at: at.With(limit), cause: "the check fails above this limit", fix: "remove it"}, true
-	case degrades && s.Degraded == "down":
-		return overloadFault{at: service.With("degraded"), cause: "a full server degrades check " + leaf.Name, fix: "set degraded: alarm"}, true
+	case local && check.Latency != nil && s.Degraded == "down":
+		return overloadFault{at: service.With("degraded"), cause: "a busy server degrades check " + leaf.Name, fix: "set degraded: alarm"}, true
 	case local && check.losesRequestsUnderLoad():
 		const cause = "a busy server drops or delays this check's requests, as it does the clients'"
 		return overloadFault{at: at, cause: cause, fix: "check the server's process instead"}, true
@@ -140,19 +138,10 @@ func connectionLimitFault(at strict.Path, leaf Leaf) (fault overloadFault, fails
 	check := leaf.Check
 	typ, _ := TypeOf(check.Type)
 	reconnects := check.connectsOverTCP() && !typ.Holds
-	// A server at its connection limit leaves new connections in its accept queue, where those of the check wait too.
-	waitsInQueue := reconnects && !check.WatchBacklog
-	// Or it accepts them and then turns them away, which a check that awaits an answer takes for a fault.
+	// A server at its connection limit may accept new connections and then turn them away, which a check that awaits an answer takes
+	// for a fault.
 	turnedAway := reconnects && !check.ConnectsOnly() && check.ConnectionLimit == 0 && !asksHAProxy(leaf)
 	switch {
-	case waitsInQueue && check.Type == "haproxy":
-		return overloadFault{at: at, cause: "HAProxy does not serve its statistics page at its global maxconn", fix: "use its socket"}, true
-	case waitsInQueue:
-		fix := "set watch_backlog: true"
-		if turnedAway {
-			fix += " and connection_limit"
-		}
-		return overloadFault{at: at, cause: "this check fails while its server is at its connection limit", fix: fix}, true
 	case turnedAway:
 		const cause = "a full nginx closes this check's connection or answers 500, as a broken server does"
 		return overloadFault{at: at, cause: cause, fix: "set connection_limit to the number of connections that the server can hold"}, true

@@ -11,7 +11,7 @@ import (
 func overloadText(service string) string {
 	return `nodes: [{name: a1, address: 10.0.1.2}]
 checks:
-  proxy: {type: http, address: "127.0.0.1:8404"}
+  proxy: {type: http, address: "127.0.0.1:8081"}
   pid: {type: process, name: haproxy}
   app: {type: tcp, address: "10.9.1.1:80"}
 services:
@@ -21,27 +21,28 @@ services:
 func TestOverloadWarnings(t *testing.T) {
 	const (
 		socket  = "check: {type: haproxy, socket: /run/h, backend: b"
-		watched = `check: {type: tcp, address: "self:80", watch_backlog: true}`
+		watched = `check: {type: tcp, address: "self:81"}`
 		proxy   = "rhid.yaml:3:10: checks.proxy: an overload would withdraw service atm from every node in turn: " +
-			"this check fails while its server is at its connection limit; set watch_backlog: true, or set all_down: keep"
+			"a full nginx closes this check's connection or answers 500, as a broken server does; " +
+			"set connection_limit to the number of connections that the server can hold, or set all_down: keep"
 	)
 	for service, want := range map[string]string{
-		"check: proxy":                                          proxy,
-		"check: proxy, all_down: keep":                          "",
-		"check: app":                                            "",
-		"check: {all: [app, proxy]}":                            proxy,
-		"check: {any: [pid, proxy]}":                            "",
-		"check: {at_least: 2, of: [pid, proxy]}":                proxy,
-		"check: {at_least: 2, of: [pid, app, proxy]}":           "",
-		`check: {type: tcp, address: "self:80"}`:                `"atm": check: an overload`,
-		`check: {type: tls, address: "[::1]:443"}`:              "set watch_backlog",
-		`check: {type: tcp, address: "localhost:80"}`:           "set watch_backlog",
-		`check: {type: tcp, address: "10.0.1.2:80"}`:            "set watch_backlog",
-		`check: {type: tcp}, servers: {addresses: ["self:80"]}`: "set watch_backlog",
-		`check: {type: tcp, address: "self:80", invert: true}`:  "",
-		`check: {type: held, address: "self:80"}`:               "",
-		`check: {type: haproxy, address: "self:1", backend: b}`: "use its socket",
-		"check: {type: load, cpu: 90}":                          "overload names",
+		"check: proxy":                                           proxy,
+		"check: proxy, all_down: keep":                           "",
+		"check: app":                                             "",
+		"check: {all: [app, proxy]}":                             proxy,
+		"check: {any: [pid, proxy]}":                             "",
+		"check: {at_least: 2, of: [pid, proxy]}":                 proxy,
+		"check: {at_least: 2, of: [pid, app, proxy]}":            "",
+		`check: {type: tcp, address: "self:80"}`:                 "",
+		`check: {type: tls, address: "[::1]:443"}`:               `"atm": check: an overload`,
+		`check: {type: http, address: "localhost:80"}`:           "set connection_limit",
+		`check: {type: http, address: "10.0.1.2:80"}`:            "set connection_limit",
+		`check: {type: http}, servers: {addresses: ["self:80"]}`: "set connection_limit",
+		`check: {type: tcp, address: "self:80", invert: true}`:   "",
+		`check: {type: held, address: "self:80"}`:                "",
+		`check: {type: haproxy, address: "self:1", backend: b}`:  "",
+		"check: {type: load, cpu: 90}":                           "overload names",
 
 		`check: {type: udp, address: "self:514", send: x, silence: ok}`:                                "",
 		`check: {type: dns, address: "self:53", query: a, transport: tcp}`:                             "drops or delays",
@@ -54,22 +55,22 @@ func TestOverloadWarnings(t *testing.T) {
 		"check: {score: {up: 60, down: 40, of: [{check: pid}, {check: proxy}]}}":            "",
 		"check: {score: {up: 60, down: 40, of: [{check: pid}, {check: proxy, weight: 2}]}}": proxy,
 
-		`check: {type: tcp, address: "172.17.0.2:80"}`:                            "set watch_backlog: true, or",
-		`check: {type: http, address: "self:80"}`:                                 "set watch_backlog: true and connection_limit",
+		`check: {type: http, address: "172.17.0.2:80"}`:                           "set connection_limit",
+		`check: {type: http, address: "self:80"}`:                                 "set connection_limit",
 		`check: {type: capture, address: "self:80", device: lo, may_raise: true}`: "watch the backends",
 
-		`check: {type: http, address: "self:8081", watch_backlog: true}`:                        "set connection_limit",
-		`check: {type: tcp, address: "self:80", expect: x, watch_backlog: true}`:                "set connection_limit",
+		`check: {type: http, address: "self:8081"}`:                                             "set connection_limit",
+		`check: {type: tcp, address: "self:80", expect: x}`:                                     "set connection_limit",
 		`check: {type: http, address: "self:8081", watch_backlog: true, connection_limit: 512}`: "",
-		`check: {type: http, address: "self:8404", watch_backlog: true}`:                        "",
-		`check: {type: http, address: "10.9.1.1:80", watch_backlog: true}`:                      "",
+		`check: {type: http, address: "self:8404"}`:                                             "",
+		`check: {type: http, address: "10.9.1.1:80"}`:                                           "",
 
 		watched:                                           "",
-		watched + ", degraded: down":                      "degraded: an overload",
+		watched + ", degraded: down":                      "",
 		socket + "}, degraded: down":                      "",
 		socket + ", max_sessions: 100}":                   "check.max_sessions: an overload",
 		socket + ", max_queue: 100}":                      "check.max_queue: an overload",
-		socket + ", watch_maxconn: true}, degraded: down": "set degraded: alarm",
+		socket + ", watch_maxconn: true}, degraded: down": "",
 	} {
 		got := mustParse(t, overloadText(service)).Written.Warnings.Error()
 		if !strings.Contains(got, want) || (got == "") != (want == "") {
@@ -86,7 +87,6 @@ func TestEveryCheckTypeDecidesOnOverload(t *testing.T) {
 		fails bool
 	}{
 		// These wait behind the clients.
-		"tcp":      {own, true},
 		"http":     {own, true},
 		"https":    {own, true},
 		"grpc":     {own, true},
@@ -105,7 +105,9 @@ func TestEveryCheckTypeDecidesOnOverload(t *testing.T) {
 		"utilisation": {"device: eth0, capacity: 1Gbit", true},
 		"tcp-diag":    {own + ", may_raise: true", true},
 		"capture":     {own + ", device: lo, may_raise: true", true},
+		// The accept queue shows that a server is only full.
 		// A full proxy keeps its connections, and answers on its socket. Its error counters judge the servers behind it.
+		"tcp":          {own, false},
 		"held":         {own, false},
 		"haproxy":      {"socket: /run/h, backend: b", false},
 		"haproxy-rate": {"socket: /run/h, backend: b, may_raise: true", false},
@@ -178,7 +180,7 @@ func TestShippedFilesOutlastOverload(t *testing.T) {
 
 func TestWrongLimitWatches(t *testing.T) {
 	for check, want := range map[string]string{
-		`http, address: "self:80", connection_limit: 512`:                          "add watch_backlog: true",
+		`http, address: "10.9.1.1:80", connection_limit: 512`:                      "add watch_backlog: true",
 		`udp, address: "self:53", send: x, watch_backlog: true`:                    "is for checks that connect to a TCP port",
 		`tcp-diag, address: "self:80", watch_backlog: true`:                        "is for checks that connect to a TCP port",
 		`haproxy, socket: /run/h, backend: b, watch_backlog: true`:                 "is for checks that connect to a TCP port",

@@ -10,7 +10,7 @@ import (
 
 // parse parses a configuration. If it is invalid as written, parse repairs pasted indentation and colons, and tries
 // again. A valid configuration is never repaired, so its meaning cannot change.
-func parse(file string, data []byte, node string, include, readFile func(string) ([]byte, error)) (*Config, error) {
+func (defaults defaultSet) parse(file string, data []byte, node string, include, readFile func(string) ([]byte, error)) (*Config, error) {
 	files := map[string][]byte{file: data}
 	read := include
 	if include != nil {
@@ -26,7 +26,7 @@ func parse(file string, data []byte, node string, include, readFile func(string)
 	}
 	tried := map[string]bool{}
 	for { // a repaired file may include further files that need repair
-		cfg, err := parseAsWritten(file, files[file], node, read, readFile)
+		cfg, err := defaults.parseAsWritten(file, files[file], node, read, readFile)
 		if err == nil {
 			return cfg, nil
 		}

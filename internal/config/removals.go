@@ -11,8 +11,8 @@ import (
 )
 
 // Removals names what clients would lose if next replaced running, as in "service web". A changed setting is not a
-// removal, and neither is a VIP that moves to another service. Switching confirm_removals off is a removal:
-// otherwise, an old file that lacks the key would let the next reload remove anything.
+// removal, and neither is a VIP that moves to another service. Switching confirm_removals off is a removal,
+// because the next reload could then remove anything.
 func Removals(running, next *Config) []string {
 	kept := map[string]bool{}
 	for _, a := range next.assets() {

@@ -71,7 +71,7 @@ func TestRemovalsNameWhatClientsLose(t *testing.T) {
 			"DNS zone bank.example", "DNS name atm.bank.example", "DNS name www.bank.example",
 			"the TXT records of bank.example", "the MX records of bank.example",
 		}},
-		"the key":         {[]string{line("confirm_removals"), ""}, []string{"the protection of confirm_removals"}},
+		"the key":         {[]string{"confirm_removals: true", "confirm_removals: false"}, []string{"the protection of confirm_removals"}},
 		"the key's value": {[]string{"removals: true", "removals: false"}, []string{"the protection of confirm_removals"}},
 	} {
 		running, err := Parse("running.yaml", []byte(protectedFile), nil)

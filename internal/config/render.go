@@ -121,6 +121,9 @@ func hide(n *yaml.Node, inHex bool) {
 
 // omit reports whether leaving out a key would give the same value.
 func omit(v reflect.Value, info strict.FieldInfo) bool {
+	if info.Owner == reflect.TypeFor[Readback]() && info.IsList() {
+		return v.IsNil() // An empty list turns read-back off.
+	}
 	emptyList := (v.Kind() == reflect.Slice || v.Kind() == reflect.Map) && v.Len() == 0
 	if info.HasDef || info.Required || (!v.IsZero() && !emptyList) {
 		return false

@@ -37,6 +37,7 @@ func resolve(cfg *Config, doc *strict.Document) {
 	for i := range cfg.Services {
 		resolveService(cfg, doc, i)
 	}
+	adaptDefaults(cfg, doc)
 }
 
 // keepaliveFor is a third of the hold time (RFC 4271, 4.4) in whole seconds.

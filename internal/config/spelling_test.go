@@ -40,7 +40,7 @@ func TestEncodingAndLayoutKeepTheDigest(t *testing.T) {
 
 func TestIncludedFilesAreRepairedToo(t *testing.T) {
 	include := func(string) ([]byte, error) { return []byte("log：\n\u00a0\u00a0level：warn\n"), nil }
-	cfg, err := parse("rhid.yaml", []byte(right+"include：[log.yaml]\n"), "", include, nil)
+	cfg, err := currentDefaults.parse("rhid.yaml", []byte(right+"include：[log.yaml]\n"), "", include, nil)
 	if err != nil || cfg.Log.Level != "warn" {
 		t.Errorf("got %v, %v", cfg, err)
 	}
@@ -109,7 +109,7 @@ func TestPastedBlanksInNodeNamesAndVariables(t *testing.T) {
 		{"10.1.0.11", "10.1.0.11, vars: {app: one}"}, {"name: lb-2", "vars: {app: two\u00a0}, name: lb-2\u00a0"},
 		{"interval: 1s", `path: "/${app}/$${app}"`},
 	})
-	cfg, err := parse("rhid.yaml", []byte(text), "lb-2", nil, nil)
+	cfg, err := currentDefaults.parse("rhid.yaml", []byte(text), "lb-2", nil, nil)
 	if err != nil || !strings.Contains(Text(cfg), `path: "/two/$${app}"`) || cfg.Written.Warnings != nil {
 		t.Fatalf("%v\n%s", err, Text(cfg))
 	}

@@ -138,7 +138,7 @@ func (v *validator) via(p strict.Path, s *Service) {
 	v.refuse(len(s.Via) == 0, at, "must not be empty")
 	refuseDuplicates(v, at, s.Via)
 	frr := slices.Contains(v.cfg.Kernel.Readback.From, "frr")
-	v.refuse(frr && s.HasVia(ViaKernel) && s.VIP.Mode == "address" && s.VIP.Bind != "never", at,
+	v.refuse(frr && s.HidesRouteFromFRR(), at,
 		"kernel with vip.mode address: FRR, in kernel.readback.from, prefers the connected route of the address and exports nothing; use anyip")
 	if !s.HasVia(ViaBGP) || v.viaBGP(p, s) {
 		v.attributes(p, s)

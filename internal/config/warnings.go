@@ -14,7 +14,7 @@ func (c *Cluster) NeedsQuorum() bool { return c.Partition == "quorum" }
 // findWarnings returns the valid settings that are unlikely to do what the operator expects.
 func findWarnings(cfg *Config, root *strict.Node) Errors {
 	doc := &strict.Document{Root: root}
-	cfg.Written.LenientChecks = warnOfChecks(cfg, doc)
+	warnOfChecks(cfg, doc)
 	warnOfSameHostRouters(cfg, doc)
 	warnOfOverloadWithdrawals(cfg, doc)
 	warnOfFailedLogins(cfg, doc)
@@ -32,39 +32,25 @@ func findWarnings(cfg *Config, root *strict.Node) Errors {
 	return doc.Errors()
 }
 
-// warnOfChecks warns of risky settings in the named checks and in the inline checks of services. It returns the
-// sorted names of the lenient checks; see warnOfCheck.
-func warnOfChecks(cfg *Config, doc *strict.Document) (lenient []string) {
+// warnOfChecks warns of risky settings in the named checks and in the inline checks of services.
+func warnOfChecks(cfg *Config, doc *strict.Document) {
 	for _, name := range slices.Sorted(maps.Keys(cfg.Checks)) {
-		if warnOfCheck(cfg.Checks[name], doc, strict.Path{"checks", name}) {
-			lenient = append(lenient, name)
-		}
+		warnOfCheck(cfg.Checks[name], doc, strict.Path{"checks", name})
 	}
 	for i := range cfg.Services {
-		s := &cfg.Services[i]
-		if s.Check.Inline != nil && warnOfCheck(s.Check.Inline, doc, strict.Path{"services", i, "check"}) {
-			lenient = append(lenient, names(s.parts(), (*Service).name)...)
+		if check := cfg.Services[i].Check.Inline; check != nil {
+			warnOfCheck(check, doc, strict.Path{"services", i, "check"})
 		}
 	}
-	slices.Sort(lenient)
-	return lenient
 }
 
-// warnOfCheck warns of risky settings in a check. It reports whether the check is lenient: an exec check whose exit
-// status 1 counts as up only by default. That default suits Nagios plugins, but pgrep and grep fail with 1.
-func warnOfCheck(c *Check, doc *strict.Document, at strict.Path) (lenient bool) {
-	lenient = c.Type == "exec" && !doc.Has(at.With("warning_is"))
-	if lenient {
-		doc.Errorf(at, "exit status 1 counts as up, although commands such as pgrep fail with it; "+
-			"set warning_is: fail, or warning_is: ok for a Nagios plugin")
-	}
+func warnOfCheck(c *Check, doc *strict.Document, at strict.Path) {
 	if host, _, _ := strings.Cut(c.Address, ":"); strings.EqualFold(host, ownVIP) {
 		doc.Errorf(at.With("address"), "%s is looked up as a host name here; for the service's VIPs, write vip:PORT in its servers", host)
 	}
 	if o, ok := c.Options.(interface{ Warning() string }); ok && o.Warning() != "" {
 		doc.Errorf(at, "%s", o.Warning())
 	}
-	return lenient
 }
 
 func warnOfLostMajority(cfg *Config, doc *strict.Document) {

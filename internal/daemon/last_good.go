@@ -49,7 +49,7 @@ func ReadLastGood(dir string) (LastGood, error) {
 
 // Load parses the copy and verifies that its node can start from it.
 func (g *LastGood) Load() (*config.Config, error) {
-	cfg, err := config.Parse(lastGoodFile, []byte(g.Text), config.ReadFile)
+	cfg, err := config.ParseResolved(lastGoodFile, []byte(g.Text), config.ReadFile)
 	if err != nil {
 		return nil, err
 	}

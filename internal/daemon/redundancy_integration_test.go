@@ -45,7 +45,7 @@ func (l *alertLog) sorted() []string {
 
 // isServiceFault leaves out the alarms of the test bed, such as its unencrypted gossip.
 func isServiceFault(code string) bool {
-	return slices.Contains([]string{"cannot-serve", "no-standby", "check-warning", "failover"}, code)
+	return slices.Contains([]string{"cannot-serve", "no-standby", "failover"}, code)
 }
 
 func (f *fleet) awaitServiceFaults(node string, want ...string) {
@@ -94,7 +94,7 @@ func TestThreeDeadProxiesOfFourAreReportedEverywhere(t *testing.T) {
 	web := fmt.Sprint("127.101.0.2:", freePort(t, "127.101.0.2"))
 	f := newFleet(t, fmt.Sprintf(`- {name: atm, description: 自动柜员机, vips: [10.255.0.10/32], order: [a1, b2, a2, b1],
      check: {type: tcp, address: "self:%d"}}
-  - {name: solo, vips: [10.255.0.11/32], order: [a2], check: {type: exec, command: [/bin/false], fall: 10}}`, proxyPort),
+  - {name: solo, vips: [10.255.0.11/32], order: [a2], check: {type: exec, command: [/bin/false], warning_is: ok}}`, proxyPort),
 		"a1", "a2", "b1", "b2")
 	proxies := make([]net.Listener, len(f.names))
 	for i, node := range f.names {
@@ -112,18 +112,18 @@ func TestThreeDeadProxiesOfFourAreReportedEverywhere(t *testing.T) {
 	f.holders("a2", "b2")
 
 	for _, node := range []string{"a1", "b1", "b2"} {
-		f.awaitServiceFaults(node, "cannot-serve atm@a1", "cannot-serve atm@a2", "cannot-serve atm@b1", "check-warning solo a2", "no-standby atm")
+		f.awaitServiceFaults(node, "cannot-serve atm@a1", "cannot-serve atm@a2", "cannot-serve atm@b1", "no-standby atm")
 	}
 	expectInBody(t, "http://"+web+"/", "a1, a2, b1 cannot serve atm; atm has moved to b2; atm has no standby", "solo")
 	expectInBody(t, "http://"+web+"/api/v1/status", "自动柜员机")
 	expectInBody(t, "http://"+web+"/metrics",
 		`rhid_service_standbys{service="atm"} 0`, `rhid_service_standbys_expected{service="atm"} 3`,
 		`rhid_service_cannot_serve{node="b1",reason="check-down",service="atm"} 1`,
-		`rhid_service_holders{service="solo"} 1`, `rhid_peer_alarms{code="check-warning",node="a2"} 1`)
+		`rhid_service_holders{service="solo"} 1`)
 	f.eventually("one notification for each fault", func() error {
 		return same(received.sorted(), []string{
 			"cannot-serve atm@a2 begins at a2 (自动柜员机)",
-			"cannot-serve atm@b1 begins at b1 (自动柜员机)", "check-warning solo begins at a2 ()",
+			"cannot-serve atm@b1 begins at b1 (自动柜员机)",
 			"failover atm taken over at b2 (自动柜员机)", // It stands for the alarm about a1. no-standby follows from those alarms.
 		})
 	})

@@ -56,6 +56,7 @@ func probeCheck(ctx context.Context, m *model.Model, spec *checks.Spec) checks.M
 		result := checks.ProbeOnce(ctx, prober, spec.Timing.Timeout)
 		member.Why = result.Detail
 		member.Degraded = result.Degraded
+		member.OnlyFull = result.Full && !result.OnBackups
 		member.Maintenance = result.Maintenance
 		if result.OK {
 			member.State = checks.Up

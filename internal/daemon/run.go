@@ -41,6 +41,9 @@ func New(ctx context.Context, opts Options) (*Daemon, error) {
 		}
 	}
 	m, err := model.New(cfg, opts.Node, model.Extra{Lacking: true})
+	if err == nil && opts.Parts == nil {
+		m, err = m.WithDiscoveredDaemons(ctx)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -10,7 +10,6 @@ import (
 	"rhid/checks"
 	"rhid/cluster"
 	"rhid/internal/api/control"
-	"rhid/internal/config/model"
 	"rhid/internal/report"
 )
 
@@ -58,7 +57,7 @@ func (d *Daemon) alarmSnapshot(ctx context.Context, vips func() []announce.VIPSt
 	}
 	d.network.describe(s)
 	d.system.describe(s, d.world)
-	s.Alarms = slices.Concat(s.Alarms, d.diskAlarms(s.View), d.checkWarnings(s.Model), certificateAlarms(d.runner.Expiring()))
+	s.Alarms = slices.Concat(s.Alarms, d.diskAlarms(s.View), certificateAlarms(d.runner.Expiring()))
 	for _, e := range d.endpoints {
 		s.Alarms = append(s.Alarms, e.alarms(s.Now)...)
 	}
@@ -81,28 +80,6 @@ func (l *loop) fill(s *report.Snapshot) {
 	s.Latency = l.d.latency.Load().Status()
 	s.Alarms = append(s.Alarms, l.drillAlarms()...)
 	l.d.reloader.describe(s)
-}
-
-// checkWarnings returns an alarm for each exec check that exits 1 and is up only by the default of warning_is.
-func (d *Daemon) checkWarnings(m *model.Model) []control.Alarm {
-	var alarms []control.Alarm
-	for i := range m.Specs {
-		spec := &m.Specs[i]
-		if _, lenient := slices.BinarySearch(m.Config.Written.LenientChecks, spec.Name); !lenient {
-			continue
-		}
-		results := d.runner.Recent(spec.ID)
-		if len(results) == 0 {
-			continue
-		}
-		if last := results[len(results)-1]; last.OK && last.Warning {
-			alarms = append(alarms, control.Alarm{
-				Code: control.AlarmCheckWarning, What: spec.ID,
-				Detail: "the command exits 1, which counts as up; set warning_is to fail or ok (" + last.Detail + ")",
-			})
-		}
-	}
-	return alarms
 }
 
 // diskAlarms returns the storage faults, except those that the cluster already reports.

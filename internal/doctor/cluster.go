@@ -21,8 +21,6 @@ func Configuration(cfg *config.Config, node, file string) []control.Finding {
 	for _, warning := range cfg.Written.Warnings {
 		r.warn("config", "rhid config check "+Quote(file), "%v", warning)
 	}
-	suggestProtection(&r, cfg)
-	suggestStandbyProbes(&r, cfg)
 	suggestBFDBetweenSites(&r, cfg)
 	var failedCheck, silentServers, silentHost slowestOutage
 	for _, s := range cfg.Parts() {

@@ -55,7 +55,7 @@ func (u Unwatched) Findings() (findings []control.Finding) {
 		}
 		r := report{node: node}
 		for _, why := range slices.Sorted(maps.Keys(byReason)) {
-			r.warn("watch-exit", "rhid plan --fail "+Quote("node:"+node)+" # shows the wait; remove that cause, or else watch_exit",
+			r.warn("watch-exit", "rhid plan --fail "+Quote("node:"+node)+" # shows the wait; remove that cause, or set watch_exit: false",
 				"the health check of %s watches no process, so clients wait for it to fail when the proxy exits: %s",
 				prose.List(byReason[why], maxNamedServices), why)
 		}

@@ -40,7 +40,7 @@ func (h *Host) checkGateways(r *report) {
 
 // judgeGateways judges the routes to one destination, of which the first leaves by an uplink.
 func judgeGateways(r *report, d hostnet.Destination, via uplinks, isTracked bool) {
-	const track = "rhid rollout rhid.yaml --dry-run # after adding track_gateways: true under bgp"
+	const track = "rhid rollout rhid.yaml --dry-run # after removing track_gateways: false under bgp"
 	var routers []netip.Addr
 	for i := range d.Routes {
 		for _, hop := range d.Routes[i].NextHops {
@@ -54,7 +54,7 @@ func judgeGateways(r *report, d hostnet.Destination, via uplinks, isTracked bool
 	name := describeDestination(d)
 	switch {
 	case len(used) > 1 && untracked >= 0:
-		r.warn("dead-next-hop", "ip route show table all # use one gateway that VRRP protects, or only BGP neighbours with bgp.track_gateways",
+		r.warn("dead-next-hop", "ip route show table all # use one gateway that VRRP protects, or only BGP neighbours",
 			"%s has several next hops, and would keep %s if that router failed; a share of the clients would then get no replies",
 			name, used[untracked].Gateway)
 	case untracked >= 0: // VRRP may protect the gateway.
@@ -63,7 +63,7 @@ func judgeGateways(r *report, d hostnet.Destination, via uplinks, isTracked bool
 			"%s would keep its next hop through a router that has failed, so clients would get no replies although another router works", name)
 	case len(routers) == 1 && d.Prefix.Bits() == 0:
 		if hops := nextHopsOfUplinks(via, d.Prefix.Addr()); len(hops) > 1 {
-			r.warn("dead-next-hop", fmt.Sprintf("ip route replace %s table %d %s # at boot, and with bgp.track_gateways: true",
+			r.warn("dead-next-hop", fmt.Sprintf("ip route replace %s table %d %s # also at boot",
 				d.Prefix, d.Table, strings.Join(hops, " ")),
 				"%s leads only through %s, so clients would get no replies if that router failed, although another one works",
 				name, used[0].Gateway)

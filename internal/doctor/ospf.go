@@ -56,7 +56,7 @@ type ospfCheck struct {
 	self      *config.Node
 	file      string // as Host.File
 	rules     firewall
-	readsBack bool // the configuration names the routing daemons; otherwise they were only detected
+	readsBack bool // rhid reads its routes back from the routing daemons; otherwise they were only detected
 	inDaemon  bool // the queries had the permissions of rhid's daemon
 }
 
@@ -111,14 +111,19 @@ func versionOf(in *readback.Instance) string {
 
 // reportNoAnswer reports a routing daemon that could not be queried. Without read-back, rhid does not have to reach it.
 func (c *ospfCheck) reportNoAnswer(in *readback.Instance, otherIsAdjacent bool) {
+	group := "frrvty"
+	if in.Daemon == readback.BIRD {
+		group = "bird"
+	}
+	grant := "systemctl edit rhid # add SupplementaryGroups=" + group + " under [Service], and restart rhid"
+	lacksPermission := errors.Is(in.Err, os.ErrPermission) && c.inDaemon
 	switch {
+	case lacksPermission && c.cfg.Kernel.Readback.From == nil && !c.readsBack:
+		c.report.add(control.SeverityInfo, codeAdjacency, grant,
+			"rhid may not open the socket of %s, so it neither confirms its routes nor finds strangers", in.Name).Router = in.Name
 	case !c.readsBack:
-	case errors.Is(in.Err, os.ErrPermission) && c.inDaemon:
-		group := "frrvty"
-		if in.Daemon == readback.BIRD {
-			group = "bird"
-		}
-		c.report.problem(codeAdjacency, "systemctl edit rhid # add SupplementaryGroups="+group+" under [Service], and restart rhid",
+	case lacksPermission:
+		c.report.problem(codeAdjacency, grant,
 			"rhid may not open the socket of %s, so it cannot confirm any route: %v", in.Name, in.Err).Router = in.Name
 	case errors.Is(in.Err, os.ErrNotExist), errors.Is(in.Err, syscall.ECONNREFUSED):
 		if !otherIsAdjacent {

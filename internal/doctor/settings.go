@@ -63,14 +63,6 @@ func checkClock(r *report) {
 	}
 }
 
-// suggestProtection proposes confirm_removals. It is no warning, because scripts may rely on removing without --yes.
-func suggestProtection(r *report, cfg *config.Config) {
-	if !cfg.ConfirmRemovals {
-		r.add(control.SeverityInfo, "unprotected", "rhid rollout rhid.yaml --dry-run # after adding the line confirm_removals: true",
-			"confirm_removals is not set, so a script that rolls out or reloads an old file removes services without a confirmation")
-	}
-}
-
 // suggestBFDBetweenSites is no warning, because rhid cannot see the sessions between the routers, which may have BFD already.
 func suggestBFDBetweenSites(r *report, cfg *config.Config) {
 	if cfg.MayNeedBFDBetweenSites() {

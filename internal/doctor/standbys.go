@@ -6,21 +6,12 @@ import (
 
 	"rhid/cluster"
 	"rhid/internal/api/control"
-	"rhid/internal/config"
 	"rhid/internal/failover/readiness"
 )
 
-// suggestStandbyProbes is no warning, because an operator may not want rhid's rules in the kernel.
-func suggestStandbyProbes(r *report, cfg *config.Config) {
-	isTestable := func(s config.Service) bool { return len(s.Order) > 1 && len(s.Ports)+len(s.UDPPorts) > 0 }
-	if !cfg.Cluster.StandbyProbes && slices.ContainsFunc(cfg.Parts(), isTestable) {
-		r.add(control.SeverityInfo, "standby-untested", "rhid rollout rhid.yaml --dry-run # after adding standby_probes: true under cluster",
-			"cluster.standby_probes is not set, so a standby's wrong firewall is first noticed when it takes over")
-	}
-}
-
 // reportUntestedStandbys reports the standbys that only a drill can prove. A blocked one is reported by its alarm.
-// If no standby of a service is tested, the operator lacks the protection that the configuration asks for, which is a warning.
+// If no standby of a service is tested, the operator lacks that protection, which is a warning. A service without ports has a
+// finding of its own.
 func reportUntestedStandbys(r *report, status *control.Status) {
 	isTestedOrAboutToBe := func(standby control.Readiness) bool {
 		return standby.State != control.StandbyUntested || standby.Reason == string(readiness.Pending)
@@ -34,7 +25,7 @@ func reportUntestedStandbys(r *report, status *control.Status) {
 			switch {
 			case standby.State != control.StandbyUntested:
 				continue
-			case isProtected:
+			case isProtected, standby.Reason == string(readiness.NoPorts):
 				finding = r.add(control.SeverityInfo, "standby-untested", correction, "%s is untested as a standby of %s: %s",
 					standby.Node, s.Name, standby.Detail)
 			default:
@@ -51,7 +42,7 @@ const proveByDrill = "rhid status standbys # a drill proves what these probes ca
 
 // untestedCorrections has the corrections for the reasons that an operator can remove.
 var untestedCorrections = map[cluster.StandbyFinding]string{
-	readiness.Off:     "rhid status nodes # upgrade the standby, and roll out a file with standby_probes and path probes",
+	readiness.Off:     "rhid status nodes # upgrade the standby, and see that its file turns off neither standby_probes nor path_probes",
 	readiness.NoPorts: "rhid rollout rhid.yaml --dry-run # after adding ports or udp_ports to the service",
 	readiness.AddressType: "iptables -I ufw-not-local -d VIPS -j RETURN # on each node, and in /etc/ufw/before.rules; " +
 		"without ufw, set vip.bind: always if no program on a standby is a client of the VIP",

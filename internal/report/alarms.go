@@ -166,7 +166,7 @@ func (s *Snapshot) hostAlarms() []control.Alarm {
 	}
 	for _, name := range s.Unread {
 		out = append(out, control.Alarm{Code: control.AlarmReadbackOff, What: name, Since: s.Loaded, Detail: fmt.Sprintf(
-			"%s runs OSPF on this host, but its VIP routes are not verified: set kernel.readback.from: [%s]", name, name)})
+			"%s has started after rhid, so its VIP routes are not verified: set kernel.readback.from: [%s], or restart rhid", name, name)})
 	}
 	return out
 }

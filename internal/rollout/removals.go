@@ -17,6 +17,7 @@ func (p *Plan) addRemovals(n *node, previewed *services.Outlook, running *config
 	unknown := previewed == nil && n.host.Status.Config.Digest != n.Digest
 	switch {
 	case running != nil:
+		running.ConfirmRemovals = n.host.Status.Config.ConfirmRemovals // The agent may be newer than the daemon, and have another default.
 		removals = slices.Concat(removals, config.Removals(running, n.cfg))
 	case unknown && n.host.Status.Config.ConfirmRemovals:
 		removals = []string{"whatever only the running configuration of " + n.Node + " has; its file is gone, so it cannot be compared"}

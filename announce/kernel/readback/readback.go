@@ -6,7 +6,6 @@ import (
 	"maps"
 	"net"
 	"net/netip"
-	"os"
 	"path/filepath"
 	"slices"
 	"time"
@@ -35,21 +34,6 @@ type Settings struct {
 func (s Settings) Equal(o Settings) bool {
 	return slices.Equal(s.From, o.From) && s.Interval == o.Interval &&
 		s.FRRDirectory == o.FRRDirectory && s.BIRDSocket == o.BIRDSocket && s.VRF == o.VRF
-}
-
-// DetectDaemons returns the names of the routing daemons whose control sockets exist.
-func (s Settings) DetectDaemons() []string {
-	var out []string
-	for name, sockets := range map[string][]string{
-		FRR:  {filepath.Join(s.FRRDirectory, "ospfd.vty"), filepath.Join(s.FRRDirectory, "ospf6d.vty")},
-		BIRD: {s.BIRDSocket},
-	} {
-		if slices.ContainsFunc(sockets, func(path string) bool { _, err := os.Lstat(path); return err == nil }) {
-			out = append(out, name)
-		}
-	}
-	slices.Sort(out)
-	return out
 }
 
 // Answer is the last known state of one prefix in a routing daemon.

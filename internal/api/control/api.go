@@ -307,6 +307,5 @@ const (
 
 	AlarmCannotServe   = "cannot-serve"   // a node is up and cannot serve a service of its takeover order
 	AlarmNoStandby     = "no-standby"     // no node is left to take a service over
-	AlarmCheckWarning  = "check-warning"  // an exec check exits 1 and counts as up only by default
 	AlarmDigestDiffers = "digest-differs" // the nodes' configurations differ for longer than a rolling reload takes
 )

@@ -24,14 +24,6 @@ type Backends struct {
 // ViaKernel reports whether a service of this node is announced as a kernel route.
 func (b *Backends) ViaKernel() bool { return len(b.Kernel.Routed) > 0 }
 
-// Unread returns the local routing daemons that may export the routes to OSPF, if readback queries none.
-func (b *Backends) Unread() []string {
-	if !b.ViaKernel() || len(b.Kernel.Readback.From) > 0 {
-		return nil
-	}
-	return b.Kernel.Readback.DetectDaemons()
-}
-
 // Besides returns b extended with the VIPs of an earlier configuration, which must still be withdrawn
 // gracefully.
 func (b Backends) Besides(old Backends) Backends {
@@ -62,7 +54,7 @@ func (m *Model) kernel() kernel.Settings {
 		Label: m.Config.VIP.Label, VIPs: m.vips(""), Routed: m.vips(ViaKernel),
 		Spacing: c.Spacing, Lease: c.Lease, LeaseSource: kernel.NotifiesSourceRemoval(), VRF: string(m.VRF),
 		Readback: readback.Settings{
-			From: c.Readback.From, Interval: c.Readback.Interval, FRRDirectory: c.Readback.FRRDirectory, BIRDSocket: c.Readback.BIRDSocket,
+			From: m.readbackSources(), Interval: c.Readback.Interval, FRRDirectory: c.Readback.FRRDirectory, BIRDSocket: c.Readback.BIRDSocket,
 			VRF: string(m.VRF),
 		},
 	}
@@ -306,7 +298,7 @@ func (m *Model) Interfaces() []string {
 
 // Next returns the Extra for the next model: the discovered routers and the announced services.
 func (m *Model) Next(holds map[string]bool) Extra {
-	return Extra{Found: m.extra.Found, Holds: holds, Speaks: m.BGP != nil}
+	return Extra{Found: m.extra.Found, Holds: holds, Speaks: m.BGP != nil, RoutingDaemons: m.extra.RoutingDaemons}
 }
 
 // Holding rebuilds the model with another set of announced services (Extra.Holds).
@@ -319,5 +311,6 @@ func (m *Model) Holding(holds map[string]bool) (*Model, error) {
 // WithRouter rebuilds the model with a discovered router, which replaces any earlier one on its interface.
 func (m *Model) WithRouter(h Found, holds map[string]bool) (*Model, error) {
 	found := slices.DeleteFunc(slices.Clone(m.extra.Found), func(o Found) bool { return o.Interface == h.Interface })
-	return New(m.Config, m.Self.Name, Extra{Found: append(found, h), Holds: holds, Speaks: true, Lacking: true})
+	extra := Extra{Found: append(found, h), Holds: holds, Speaks: true, Lacking: true, RoutingDaemons: m.extra.RoutingDaemons}
+	return New(m.Config, m.Self.Name, extra)
 }

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"rhid/announce"
+	"rhid/announce/kernel/readback"
 	"rhid/checks"
 	"rhid/internal/config"
 	"rhid/internal/sys/vrf"
@@ -60,6 +61,8 @@ type Extra struct {
 	Found  []Found         // unnumbered routers, in the order of discovery
 	Holds  map[string]bool // services that the node announces, kept even if their order no longer names it
 	Speaks bool            // the BGP speaker is running, and stays when its last service is removed
+
+	RoutingDaemons readback.Discovery // See WithDiscoveredDaemons.
 
 	// Lacking tolerates a check whose file is missing: the check is created in the failed state, so that other services
 	// need not wait for the file. A reload leaves Lacking unset, so a missing file refuses the reload.

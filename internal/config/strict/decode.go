@@ -151,6 +151,9 @@ func (d *Decoder) field(n *Node, v reflect.Value, info FieldInfo) {
 
 // absent sets the default of a key that is not written. A struct gets the defaults of its own keys.
 func (d *Decoder) absent(parent *Node, v reflect.Value, info FieldInfo) {
+	if d.doc.UsesFormerDefaults {
+		info.Default = cmp.Or(info.Former, info.Default)
+	}
 	if info.HasDef {
 		d.setDefault(parent, v, info)
 		return
@@ -235,6 +238,7 @@ type FieldInfo struct {
 	Since    string // the coming version, for a key that the last release does not know
 	Default  string
 	HasDef   bool
+	Former   string // the default of earlier releases, if it was another
 	Enum     []string
 	Min, Max string
 	Owner    reflect.Type // the struct that declares the field
@@ -265,6 +269,7 @@ func Fields(t reflect.Type) []FieldInfo {
 			ASN:      opts == "asdot",
 			Required: f.Tag.Get("required") == "true",
 			Since:    f.Tag.Get("since"),
+			Former:   f.Tag.Get("former"),
 			Secret:   f.Tag.Get("secret") == "true",
 			Min:      f.Tag.Get("min"), Max: f.Tag.Get("max"),
 		}

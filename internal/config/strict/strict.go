@@ -51,6 +51,8 @@ type Document struct {
 	Root         *Node // the tree that Decode and paths use
 	NullIsAbsent bool  // treat a key without a value as absent, not as an error
 
+	UsesFormerDefaults bool // An absent key takes the value of its tag `former`, if it has one.
+
 	file        string
 	errs        []located
 	truncated   bool // errors were dropped because of the limits

@@ -145,7 +145,10 @@ func (c *Checks) Users(id string) (users []string, nextResult time.Time) {
 
 func (c *Checks) member(id string) checks.Member {
 	current := c.byID[id]
-	return checks.Member{ID: id, State: current.State, Why: current.Detail, Degraded: current.Degraded, Maintenance: current.Maintenance}
+	return checks.Member{
+		ID: id, State: current.State, Why: current.Detail, Maintenance: current.Maintenance,
+		Degraded: current.Degraded, OnlyFull: current.Full && !current.OnBackups,
+	}
 }
 
 // UpdateLinks evaluates the links, and calls the function `affected` for each service that a change affects. That function's argument

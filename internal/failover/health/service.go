@@ -298,10 +298,11 @@ func (s *Service) updateGroupChecks() Result {
 }
 
 func healthOf(conf *config.Service, out *checks.Outcome) (services.Health, services.Code) {
+	isImpaired := out.State == checks.Up && out.Degraded && !out.OnlyFull // The load would fill the next node too.
 	switch {
-	case out.State == checks.Up && out.Degraded && conf.Degraded == "down":
+	case isImpaired && conf.Degraded == "down":
 		return services.HealthDown, services.CodeDegraded
-	case out.State == checks.Up && out.Degraded && conf.Degraded == "standby":
+	case isImpaired && conf.Degraded == "standby":
 		return services.HealthLimited, services.CodeDegraded
 	case out.State == checks.Up:
 		return services.HealthUp, services.CodeHealthy

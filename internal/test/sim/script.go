@@ -117,7 +117,7 @@ func (s *setup) setOption(key, value string, bound *time.Duration) (err error) {
 		"no-icmp": &s.NoICMP, "same-as": &s.SameAS, "bfd": &s.BFD, "ecmp": &s.ECMP, "init": &s.Init, "off": new(bool),
 		"udp": &s.SecondPortUDP, "idle-second-vip": &s.IdleSecondVIP, "no-routed-answers": &s.NoRoutedAnswers,
 		"two-routers": &s.TwoRouters, "standby-probes": &s.StandbyProbes, "gateway": &s.Gateway, "area-per-site": &s.AreaPerSite,
-		"kept-lsas": &s.KeptLSAs, "two-flows": &s.TwoFlows, "deployment": &s.Deployment,
+		"kept-lsas": &s.KeptLSAs, "two-flows": &s.TwoFlows, "deployment": &s.Deployment, "defaults": &s.Defaults,
 	}
 	switch key {
 	case "policy":

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"net/netip"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -32,6 +33,7 @@ type setup struct {
 	TwoRouters    bool // each host has a session with both routers of its site, which forward as one
 	BFD           bool
 	StandbyProbes bool // also with Init, so that the other worlds show the failover rules alone
+	Defaults      bool // The file leaves out all_down and standby_probes. Other worlds state them, to stay comparable with the scorecard.
 	ExtraBGP      bool // with HostOSPF, the last service uses BGP, and routers reflect its route
 	Timers        timers
 }
@@ -133,9 +135,6 @@ func (s setup) configuration() (string, error) {
 		text, err := s.initConfiguration()
 		return s.Timers.apply(text), err
 	}
-	if s.StandbyProbes {
-		s.Cluster = prose.Join(", ", s.Cluster, "standby_probes: true")
-	}
 	return s.Timers.apply(s.plainConfiguration()), nil
 }
 
@@ -152,22 +151,40 @@ func (s setup) initConfiguration() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	keys := s.Service
+	keys := s.withAllDown(s.Service)
 	if s.Policy == HostOSPF {
-		keys = strings.TrimSuffix("via: [kernel], "+keys, ", ")
+		keys = prose.Join(", ", "via: [kernel]", keys)
 	}
 	service := "  - name: s0\n"
 	if keys != "" {
 		service += "    <<: {" + keys + "}\n"
 	}
-	return strings.NewReplacer(": main", ": a", "password_file:", "#", "  - name: s0\n", service,
-		"standby_probes: true", fmt.Sprint("standby_probes: ", s.StandbyProbes)).Replace(files[0].Content), nil
+	cluster := "cluster: {" + s.withStandbyProbes("key_file: "+starter.KeyFile) + "}"
+	text := regexp.MustCompile(`(?m)^cluster: .*$`).ReplaceAllLiteralString(files[0].Content, cluster)
+	return strings.NewReplacer(": main", ": a", "password_file:", "#", "  - name: s0\n", service).Replace(text), nil
+}
+
+// withAllDown adds `all_down: withdraw` to the keys of a service, unless they or Defaults choose otherwise.
+func (s setup) withAllDown(keys string) string {
+	if s.Defaults || strings.Contains(keys, "all_down:") {
+		return keys
+	}
+	return prose.Join(", ", keys, "all_down: withdraw")
+}
+
+// withStandbyProbes adds the value of StandbyProbes to the keys of the cluster, unless they or Defaults choose otherwise.
+func (s setup) withStandbyProbes(keys string) string {
+	if s.Defaults || strings.Contains(keys, "standby_probes:") {
+		return keys
+	}
+	return prose.Join(", ", keys, fmt.Sprint("standby_probes: ", s.StandbyProbes))
 }
 
 // plainConfiguration sets no timer. Damping is off only so that a run can come to rest in minutes.
 func (s setup) plainConfiguration() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "cluster: {insecure: true, %s}\nbgp: {asn: 65010, port: -1}\nsites:\n", cmp.Or(s.Cluster, "name: rhid"))
+	fmt.Fprintf(&b, "cluster: {insecure: true, %s}\nbgp: {asn: 65010, port: -1}\nconfirm_removals: false\nsites:\n",
+		s.withStandbyProbes(s.Cluster))
 	for _, site := range s.sites() {
 		keys := cmp.Or(s.Site, "min_neighbours: 1")
 		if s.AreaPerSite {
@@ -198,7 +215,7 @@ func (s setup) plainConfiguration() string {
 		if s.Policy == HostOSPF && (!s.ExtraBGP || i < s.Services-1) {
 			backend = "kernel"
 		}
-		keys := cmp.Or(s.Service, "scope: cluster")
+		keys := s.withAllDown(cmp.Or(s.Service, "scope: cluster"))
 		if s.SecondPortUDP {
 			keys += fmt.Sprintf(", udp_ports: [%d]", secondPort)
 		}

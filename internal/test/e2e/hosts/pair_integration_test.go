@@ -159,7 +159,7 @@ func (p *pair) waitHealthy(on *lab.Node) {
 	if _, ok := lab.Poll(patience/2, func() bool {
 		last = p.doctor(on)
 		return last.OK && !slices.ContainsFunc(last.Findings, func(f control.Finding) bool {
-			harmless := []string{"clock", "kernel", "memory-lock", "firewall-reload", "recovery-time", "unprotected", "standby-untested"}
+			harmless := []string{"clock", "kernel", "memory-lock", "firewall-reload", "recovery-time", "standby-untested"}
 			return !slices.Contains(harmless, f.Code)
 		})
 	}); !ok {

@@ -216,7 +216,8 @@ func (f *file) text() string {
 		delay = failback
 		fmt.Fprintf(&b, "vip: {bind: never}\nstop: {drain_time: %s, timeout: %s}\n", cmp.Or(s.DrainTime, drainTime), stopTimeout)
 	}
-	fmt.Fprintf(&b, "cluster: {name: sim, detection: %s, %smax_withdrawals: %d, partition: %s, insecure: true}\n",
+	b.WriteString("confirm_removals: false\n")
+	fmt.Fprintf(&b, "cluster: {name: sim, detection: %s, %smax_withdrawals: %d, partition: %s, insecure: true, standby_probes: false}\n",
 		detection, timers, s.Brake, partition)
 	b.WriteString("bgp: {asn: 65010, port: -1}\nsites:\n")
 	for i := range s.Sites {
