@@ -1,7 +1,6 @@
 package rollout
 
 import (
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
@@ -209,36 +208,12 @@ func (d disk) put(f file) error {
 		owner = new(ownerOf(info))
 	}
 	if err = root.MkdirAll(filepath.Dir(name), 0o755); err == nil {
-		err = replaceIn(root, name, f.Content, mode, owner)
+		err = state.ReplaceFileIn(root, name, f.Content, mode, owner)
 	}
 	if err != nil {
 		return fmt.Errorf("writing %s: %w", f.Path, err)
 	}
 	return nil
-}
-
-// replaceIn is state.ReplaceFile within a root.
-func replaceIn(root *os.Root, name string, content []byte, mode fs.FileMode, owner *state.Owner) error {
-	temporary := filepath.Join(filepath.Dir(name), "."+filepath.Base(name)+"."+rand.Text())
-	f, err := root.OpenFile(temporary, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(content)
-	if err == nil && owner != nil && *owner != (state.Owner{UID: os.Geteuid(), GID: os.Getegid()}) {
-		err = f.Chown(owner.UID, owner.GID)
-	}
-	if err = errors.Join(err, f.Chmod(mode), f.Sync(), f.Close()); err == nil {
-		err = root.Rename(temporary, name)
-	}
-	if err != nil {
-		return errors.Join(err, root.Remove(temporary))
-	}
-	dir, err := root.OpenFile(filepath.Dir(name), os.O_RDONLY|syscall.O_DIRECTORY, 0)
-	if err != nil {
-		return err
-	}
-	return errors.Join(dir.Sync(), dir.Close())
 }
 
 // makePrivateDir creates a directory for the agent's own state, and refuses one that another user could change.

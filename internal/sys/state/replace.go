@@ -3,9 +3,12 @@ package state
 import (
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
+	"syscall"
 )
 
 // Owner is the user and group of a file.
@@ -14,21 +17,40 @@ type Owner struct{ UID, GID int }
 // ReplaceFile writes a file atomically and syncs it: after a crash or a power loss it
 // has either the old or the new content. A nil owner means the process's own.
 func ReplaceFile(path string, content []byte, mode os.FileMode, owner *Owner) error {
-	f, err := os.CreateTemp(filepath.Dir(path), tempPrefix(path))
+	dir, err := os.OpenRoot(filepath.Dir(path))
+	if err == nil {
+		defer dir.Close()
+		err = ReplaceFileIn(dir, filepath.Base(path), content, mode, owner)
+	}
 	if err != nil {
 		return fmt.Errorf("write %s: %w", path, withoutPath(err))
+	}
+	return nil
+}
+
+// ReplaceFileIn is ReplaceFile for a name within a root, which no symbolic link can lead out of.
+func ReplaceFileIn(root *os.Root, name string, content []byte, mode os.FileMode, owner *Owner) error {
+	number := strconv.FormatUint(rand.Uint64(), 10) //nolint:gosec // O_EXCL makes a guessed name harmless
+	temporary := filepath.Join(filepath.Dir(name), tempPrefix(name)+number)
+	f, err := root.OpenFile(temporary, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return withoutPath(err)
 	}
 	err = writeAndSync(f, content, mode, owner)
 	if closeErr := f.Close(); err == nil {
 		err = closeErr
 	}
 	if err == nil {
-		err = os.Rename(f.Name(), path)
+		err = root.Rename(temporary, name)
 	}
 	if err != nil {
-		return fmt.Errorf("write %s: %w", path, errors.Join(withoutPath(err), os.Remove(f.Name())))
+		return errors.Join(withoutPath(err), root.Remove(temporary))
 	}
-	return syncDir(filepath.Dir(path))
+	dir, err := root.OpenFile(filepath.Dir(name), os.O_RDONLY|syscall.O_DIRECTORY, 0)
+	if err != nil {
+		return err
+	}
+	return errors.Join(dir.Sync(), dir.Close())
 }
 
 func writeAndSync(f *os.File, content []byte, mode os.FileMode, owner *Owner) error {
