@@ -29,7 +29,7 @@ func KeyID(key []byte) string { return identity.KeyID(key) }
 // LoadKeys reads a key file: one base64 key of 16, 24 or 32 bytes per line, of which the first encrypts. A
 // # starts a comment. The error lists every invalid line.
 func LoadKeys(path string) ([][]byte, error) {
-	b, err := textfile.ReadSecret(path)
+	b, err := textfile.ReadSecret(path, os.ReadFile)
 	if err != nil {
 		return nil, fmt.Errorf("read the keys: %w", err)
 	}

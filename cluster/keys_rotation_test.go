@@ -226,7 +226,7 @@ func TestLoadKeys(t *testing.T) {
 func TestWriteKeys(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "keys")
 	a := GenerateKey()
-	for _, mode := range []os.FileMode{0o600, 0o640} {
+	for _, mode := range []os.FileMode{0o600, 0o400} {
 		if err := WriteKeys(path, [][]byte{a, []byte("0123456789abcdef")}); err != nil {
 			t.Fatal(err)
 		}
@@ -237,7 +237,7 @@ func TestWriteKeys(t *testing.T) {
 		if fi, err := os.Stat(path); err != nil || fi.Mode().Perm() != mode {
 			t.Errorf("mode %v, %v; want %v", fi.Mode(), err, mode)
 		}
-		if err := os.Chmod(path, 0o640); err != nil {
+		if err := os.Chmod(path, 0o400); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -726,8 +726,8 @@ checks:
     user: anonymous
     # The check logs in with this password. Prefer `password_file`, which keeps it out of the configuration.
     password: "<password>"
-    # With `explicit`, the check upgrades the connection by AUTH TLS (RFC 4217) before it logs in. (none, explicit;
-    # default none)
+    # With `explicit`, the check upgrades the connection by AUTH TLS (RFC 4217) before it logs in. With a password,
+    # you must write this key. (none, explicit; default none)
     tls: none
     # The check accepts a certificate whatever its issuer and name, so it no longer notices one that clients would
     # refuse for those.
@@ -981,6 +981,9 @@ checks:
     user: ops
     # The check logs in with this password. Prefer `password_file`, which keeps it out of the configuration.
     password: "<password>"
+    # The check reads the statistics page over HTTPS, and trusts the authorities of the system. With a password and
+    # a target on another host, you must write `true` or `false`.
+    tls: true
     backend: atm
     watch_exit: false
   haproxy-traffic:
@@ -1006,6 +1009,9 @@ checks:
     user: ops
     # The check logs in with this password. Prefer `password_file`, which keeps it out of the configuration.
     password: "<password>"
+    # The check reads the statistics page over HTTPS, and trusts the authorities of the system. With a password and
+    # a target on another host, you must write `true` or `false`.
+    tls: true
     backend: atm
   keepalive-udp:
     type: udp
@@ -1128,7 +1134,8 @@ checks:
     query: "SELECT pg_is_in_recovery()"
     # The first column of the query's first row must be exactly this text. Use it to tell a primary from a replica.
     expect: f
-    # The check asks for TLS (SSLRequest), and fails if the server does not offer it.
+    # The check asks for TLS (SSLRequest), and fails if the server does not offer it. With a password, you must
+    # write `true` or `false`.
     tls: true
     # The check verifies the server against the authorities in this PEM file. By default it uses those of the
     # system.
@@ -1359,8 +1366,8 @@ checks:
     base: "ou=staff,dc=bank,dc=example"
     # The entry that the check reads must match this LDAP filter. (default (objectClass=*))
     filter: "(objectClass=organizationalUnit)"
-    # With `starttls`, the check upgrades a plain connection to TLS. With `ldaps`, it uses TLS from the start.
-    # (none, starttls, ldaps; default none)
+    # With `starttls`, the check upgrades a plain connection to TLS. With `ldaps`, it uses TLS from the start. With
+    # a password, you must write this key. (none, starttls, ldaps; default none)
     tls: starttls
     # The check verifies the server against the authorities in this PEM file. By default it uses those of the
     # system.

@@ -31,7 +31,8 @@ type ftpOptions struct {
 	// The check fetches up to the first MiB of this file in passive mode, which also tests the data connection.
 	File string `yaml:"file"`
 
-	// With `explicit`, the check upgrades the connection by AUTH TLS (RFC 4217) before it logs in.
+	// With `explicit`, the check upgrades the connection by AUTH TLS (RFC 4217) before it logs in. With a password, you must write
+	// this key.
 	TLS           string `yaml:"tls" default:"none" enum:"none,explicit"`
 	clientTLS     `yaml:",inline"`
 	expiryWarning `yaml:",inline"`

@@ -36,6 +36,10 @@ type haproxyAccess struct {
 	// The check logs in with the first line of this file as its password.
 	PasswordFile string `yaml:"password_file"`
 
+	// The check reads the statistics page over HTTPS, and trusts the authorities of the system. With a password and a target on
+	// another host, you must write `true` or `false`.
+	TLS *bool `yaml:"tls" since:"0.11"`
+
 	// The check judges the backend that has this name in HAProxy's configuration.
 	Backend string `yaml:"backend" required:"true"`
 
@@ -61,6 +65,9 @@ func (a *haproxyAccess) Problems() checks.Problems {
 	if a.Password+a.PasswordFile != "" && a.User == "" {
 		ps.Add("user", "is required with a password")
 	}
+	if a.usesTLS() && a.Local() {
+		ps.Add("tls", "applies to the statistics page, which is not read when socket is set; use one of them")
+	}
 	if strings.ContainsAny(a.Backend, haproxySeparators) {
 		ps.Add("backend", "%q is not the name of a backend", a.Backend)
 	}
@@ -69,6 +76,13 @@ func (a *haproxyAccess) Problems() checks.Problems {
 
 // Local reports whether the check uses the runtime socket, and so needs no target.
 func (a *haproxyAccess) Local() bool { return a.Socket != "" }
+
+func (a *haproxyAccess) usesTLS() bool { return a.TLS != nil && *a.TLS }
+
+// LogsInWithoutTLSKey reports whether the check sends a password, and leaves open whether that is encrypted.
+func (a *haproxyAccess) LogsInWithoutTLSKey() bool {
+	return a.TLS == nil && a.Password+a.PasswordFile != ""
+}
 
 type haproxyReader struct {
 	*haproxyAccess
@@ -94,7 +108,11 @@ func (a *haproxyAccess) reader(t checks.Target) (*haproxyReader, error) {
 	if a.User != "" {
 		o.Headers = map[string]string{"Authorization": "Basic " + base64.StdEncoding.EncodeToString([]byte(a.User+":"+password))}
 	}
-	page, err := o.probeOf(t, "http", &clientTLS{})
+	scheme := "http"
+	if a.usesTLS() {
+		scheme = "https"
+	}
+	page, err := o.probeOf(t, scheme, &clientTLS{})
 	if err != nil {
 		return nil, err
 	}

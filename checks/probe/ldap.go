@@ -36,7 +36,8 @@ type ldapOptions struct {
 	// The entry that the check reads must match this LDAP filter.
 	Filter string `yaml:"filter" default:"(objectClass=*)"`
 
-	// With `starttls`, the check upgrades a plain connection to TLS. With `ldaps`, it uses TLS from the start.
+	// With `starttls`, the check upgrades a plain connection to TLS. With `ldaps`, it uses TLS from the start. With a password, you must
+	// write this key.
 	TLS           string `yaml:"tls" default:"none" enum:"none,starttls,ldaps"`
 	clientTLS     `yaml:",inline"`
 	expiryWarning `yaml:",inline"`

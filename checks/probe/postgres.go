@@ -46,7 +46,8 @@ type postgresOptions struct {
 	Database      string `yaml:"database" default:"postgres"`
 	databaseLogin `yaml:",inline"`
 
-	// The check asks for TLS (SSLRequest), and fails if the server does not offer it.
+	// The check asks for TLS (SSLRequest), and fails if the server does not offer it. With a password, you must write `true` or
+	// `false`.
 	TLS           bool `yaml:"tls"`
 	clientTLS     `yaml:",inline"`
 	expiryWarning `yaml:",inline"`

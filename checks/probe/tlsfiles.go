@@ -110,7 +110,7 @@ func loadKeyPair(certFile, keyFile string) (tls.Certificate, error) {
 	if err != nil {
 		return tls.Certificate{}, err
 	}
-	key, err := textfile.ReadSecret(keyFile)
+	key, err := textfile.ReadSecretInUse(keyFile)
 	if err != nil {
 		return tls.Certificate{}, err
 	}

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -35,7 +36,7 @@ func TestConfigCheckBuildsEveryNode(t *testing.T) {
 }
 
 func TestConfigCheckInspectsSecrets(t *testing.T) {
-	const check = `checks: {c: {type: ftp, address: "self:21", user: u, password_file: FILE}}`
+	const check = `checks: {c: {type: ftp, address: "self:21", user: u, tls: none, password_file: FILE}}`
 	for _, section := range []string{
 		check,
 		`checks: {c: {type: radius, address: "self:1812", request: status, secret_file: FILE}}`,
@@ -49,14 +50,17 @@ func TestConfigCheckInspectsSecrets(t *testing.T) {
 		for _, tt := range []struct {
 			secret, want string
 			status       int
+			mode         os.FileMode
 		}{
-			{"0123456789abcdef\r\n\r\n", "", 0},
-			{"0123456789abcdef\nmore\n", "has 2 lines with text", 0},
-			{"$ANSIBLE_VAULT;1.1;AES256\n62313365\n", "encrypted with ansible-vault", exitUsage},
+			{"0123456789abcdef\r\n\r\n", "", 0, 0o600},
+			{"0123456789abcdef\nmore\n", "has 2 lines with text", 0, 0o400},
+			{"$ANSIBLE_VAULT;1.1;AES256\n62313365\n", "encrypted with ansible-vault", exitUsage, 0o600},
+			{"0123456789abcdef\n", "its mode 0644 gives other users access: chmod 600", exitUsage, 0o644},
+			{"0\x001\x00", "UTF-16 without a byte order mark", exitUsage, 0o600},
 		} {
 			dir := t.TempDir()
 			secret := filepath.Join(dir, "secret")
-			if err := os.WriteFile(secret, []byte(tt.secret), 0o600); err != nil {
+			if err := errors.Join(os.WriteFile(secret, []byte(tt.secret), 0o600), os.Chmod(secret, tt.mode)); err != nil {
 				t.Fatal(err)
 			}
 			file := writeNamesFile(t, dir, "rhid.yaml", strings.ReplaceAll(section, "FILE", secret)+`

@@ -72,12 +72,9 @@ func (r *remoteFlags) ssh(cmd *cobra.Command) (s rollout.SSH, err error) {
 // readPassword returns the first line of --sudo-password-file. It does not wait for the end of standard input.
 func (r *remoteFlags) readPassword(stdin io.Reader) ([]byte, error) {
 	if r.passwordFile != "-" {
-		content, err := config.ReadFile(r.passwordFile)
+		content, err := textfile.ReadSecret(r.passwordFile, config.ReadFile)
 		if err != nil {
 			return nil, err
-		}
-		if textfile.IsVault(content) {
-			return nil, textfile.ErrVault
 		}
 		stdin = bytes.NewReader(content)
 	}

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"rhid/checks"
 	"rhid/internal/api/controlhttp"
 	"rhid/internal/config"
 	"rhid/internal/daemon"
@@ -93,6 +94,34 @@ func TestFailedStartFallsBackToLastGood(t *testing.T) {
 		}
 		if saved, err := daemon.ReadLastGood(dir); err != nil || saved.Digest != good {
 			t.Fatalf("the last good configuration is %s, %v; want %s", saved.Digest, err, good)
+		}
+	}
+}
+
+// The last release accepted such files, so a restart after an upgrade must not cost the node its services.
+func TestLeakingSecretStartsFromLastGood(t *testing.T) {
+	for want, keys := range map[string]string{"chmod 600": "tls: none, password_file: FILE", "no tls": "password: p"} {
+		dir := t.TempDir()
+		secret := writeNamesFile(t, dir, "password", "p\n")
+		if err := os.Chmod(secret, 0o644); err != nil {
+			t.Fatal(err)
+		}
+		text := startupText(dir, "", "") + `checks: {c: {type: ftp, address: "self:21", ` + strings.Replace(keys, "FILE", secret, 1) + "}}"
+		cfg, err := config.LoadAlone(writeNamesFile(t, dir, "rhid.yaml", text), "lb")
+		if err != nil {
+			t.Fatal(err)
+		}
+		saved, err := json.Marshal(daemon.LastGood{Node: "lb", Text: config.Text(cfg), Digest: cfg.Written.Digest})
+		if err != nil {
+			t.Fatal(err)
+		}
+		writeNamesFile(t, dir, "last-good.json", string(saved))
+		opts := startupOptions(dir)
+		if err := loadStartupConfig(opts, t.Output()); err != nil || !strings.Contains(fmt.Sprint(opts.FileError), want) {
+			t.Fatalf("%s: the start ends with %v, and its alarm is %v", keys, err, opts.FileError)
+		}
+		if _, err := opts.Config.Checks["c"].Options.Prober(checks.Target{Host: "127.0.0.1", Port: 21}); err != nil {
+			t.Errorf("%s: the check cannot run: %v", keys, err)
 		}
 	}
 }

@@ -6,16 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"hash"
-	"io"
-	"io/fs"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
-	"syscall"
 
 	"rhid/internal/config/strict"
+	"rhid/internal/sys/textfile"
 )
 
 // Errors lists the errors of a configuration, sorted by position.
@@ -27,7 +24,11 @@ var ErrUnreadable = errors.New("reading the configuration")
 // Load reads, completes and validates the configuration for the named node, or for the first node if none
 // has that name. It also checks the password files. The error is of type Errors, or wraps ErrUnreadable.
 func Load(path, node string) (*Config, error) {
-	return currentDefaults.load(path, node, ReadFile, ReadFile)
+	cfg, err := currentDefaults.load(path, node, ReadFile, ReadFile)
+	if err == nil && cfg.Written.Secrets.Leaks != nil {
+		return nil, cfg.Written.Secrets.Leaks
+	}
+	return cfg, err
 }
 
 // LoadAlone is like Load, but reads only the file and its includes.
@@ -84,7 +85,7 @@ func (defaults defaultSet) parseAsWritten(file string, data []byte, node string,
 		return nil, err
 	}
 	cfg.Written = writtenAs(root, written, doc.Root)
-	cfg.Written.Secrets = inspectSecrets(doc.Root, readFile)
+	cfg.Written.Secrets = inspectSecrets(cfg, doc.Root, readFile)
 	cfg.Written.Ambiguities = findAmbiguities(doc.Root)
 	cfg.Written.Warnings = slices.Concat(findWarnings(cfg, doc.Root), pastedTextWarnings(doc.Root), v.warnings, cfg.Written.Secrets.Warnings)
 	if cfg.Written.Varies {
@@ -168,9 +169,6 @@ const maxPassword = 80
 // credentialName matches a valid systemd credential name.
 var credentialName = regexp.MustCompile(`^[A-Za-z0-9._-]{1,255}$`)
 
-// credentialsDir returns the directory of the systemd credentials, or "".
-func credentialsDir() string { return os.Getenv("CREDENTIALS_DIRECTORY") }
-
 func (v *validator) password(p strict.Path, r *Router) {
 	file, cred := p.With("password_file"), p.With("password_credential")
 	v.refuse(r.PasswordFile == "" && v.doc.Has(file), file, "must not be empty")
@@ -183,7 +181,7 @@ func (v *validator) password(p strict.Path, r *Router) {
 	v.refuse(r.PasswordFile != "", cred, "cannot be combined with password_file")
 	v.refuse(!credentialName.MatchString(r.PasswordCred) || strings.Trim(r.PasswordCred, ".") == "",
 		cred, "%q is not the name of a credential: letters, digits, '.', '_' and '-'", r.PasswordCred)
-	if credentialsDir() != "" {
+	if textfile.CredentialsDir() != "" {
 		v.sharedSecret(cred, r.Password)
 	}
 }
@@ -196,11 +194,11 @@ func (r *Router) Password(readFile func(string) ([]byte, error)) (string, error)
 		return readPassword(r.PasswordFile, readFile)
 	case r.PasswordCred == "":
 		return "", nil
-	case credentialsDir() == "":
+	case textfile.CredentialsDir() == "":
 		return "", fmt.Errorf("there is no credential %s: systemd has set no CREDENTIALS_DIRECTORY; add LoadCredential=%s:PATH to the unit",
 			r.PasswordCred, r.PasswordCred)
 	default:
-		return readPassword(filepath.Join(credentialsDir(), r.PasswordCred), readFile)
+		return readPassword(filepath.Join(textfile.CredentialsDir(), r.PasswordCred), readFile)
 	}
 }
 
@@ -219,54 +217,5 @@ func readPassword(path string, readFile func(string) ([]byte, error)) (string, e
 	return first, nil
 }
 
-// ReadFile reads a configuration file of limited size. It must be a regular file, because a pipe or a
-// device could block the daemon.
-func ReadFile(path string) ([]byte, error) {
-	f, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK|syscall.O_NOCTTY, 0)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	info, err := f.Stat()
-	if err != nil {
-		return nil, err
-	}
-	if !info.Mode().IsRegular() {
-		return nil, &fs.PathError{Op: "read", Path: path, Err: fmt.Errorf("not a file: %s", describeFileType(info.Mode()))}
-	}
-	if info.Size() > strict.MaxBytes {
-		return nil, &fs.PathError{Op: "read", Path: path, Err: fmt.Errorf("it has %d bytes, more than the limit of %d",
-			info.Size(), strict.MaxBytes)}
-	}
-	return io.ReadAll(io.LimitReader(f, strict.MaxBytes+1))
-}
-
-func describeFileType(m fs.FileMode) string {
-	switch {
-	case m.IsDir():
-		return "a directory"
-	case m&fs.ModeNamedPipe != 0:
-		return "a pipe"
-	case m&fs.ModeSocket != 0:
-		return "a socket"
-	default:
-		return "a device"
-	}
-}
-
-// requirePrivate verifies that only a file's owner may read or write it. A file that cannot be examined is left for its
-// reader to report. systemd grants a unit's user access to credentials by an ACL, which looks like a group
-// permission.
-func requirePrivate(path string) error {
-	others := fs.FileMode(0o077)
-	if dir := credentialsDir(); dir != "" && filepath.Dir(path) == filepath.Clean(dir) {
-		others = 0o007
-	}
-	info, err := os.Stat(path)
-	if err != nil || info.Mode().Perm()&others == 0 {
-		return nil
-	}
-	return fmt.Errorf("%s holds a secret, and its mode %#o gives other users access: "+
-		"chmod 600 %s, and let the user that rhid runs as own it",
-		path, info.Mode().Perm(), path)
-}
+// ReadFile reads a configuration file, which must be a regular file of limited size.
+func ReadFile(path string) ([]byte, error) { return textfile.ReadRegular(path, strict.MaxBytes) }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"rhid/internal/config/strict"
+	"rhid/internal/sys/textfile"
 )
 
 // Notify is one receiver of notifications: it has one of Webhook, Exec, Syslog and SNMP.
@@ -166,9 +167,12 @@ func (w *Webhook) Body(readFile func(string) ([]byte, error)) (*template.Templat
 		"dingtalk": formatBotText, "wecom": formatBotText, "feishu": formatFeishu,
 	}[w.Format]
 	if w.Template != "" {
-		b, err := readNamed(w.Template, readFile)
+		b, err := textfile.ReadWith(w.Template, readFile)
 		if err != nil {
 			return nil, err
+		}
+		if b, err = textfile.ToUTF8(b); err != nil {
+			return nil, fmt.Errorf("%s: %w", w.Template, err)
 		}
 		text = string(b)
 	}

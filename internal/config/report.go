@@ -3,9 +3,7 @@ package config
 import (
 	"crypto/tls"
 	"crypto/x509"
-	"errors"
 	"fmt"
-	"io/fs"
 	"net/netip"
 	"slices"
 	"strings"
@@ -52,11 +50,11 @@ func (v *validator) onNetwork(listen string) bool {
 
 // Certificate loads the certificate and its key. Errors never contain the key.
 func (t *EndpointTLS) Certificate(readFile func(string) ([]byte, error)) (*tls.Certificate, error) {
-	cert, err := readNamed(t.CertFile, readFile)
+	cert, err := textfile.ReadWith(t.CertFile, readFile)
 	if err != nil {
 		return nil, err
 	}
-	key, err := readSecret(t.KeyFile, readFile)
+	key, err := textfile.ReadSecret(t.KeyFile, readFile)
 	if err != nil {
 		return nil, err
 	}
@@ -64,43 +62,13 @@ func (t *EndpointTLS) Certificate(readFile func(string) ([]byte, error)) (*tls.C
 	if err != nil {
 		return nil, fmt.Errorf("the certificate in %s with the key in %s: %w", t.CertFile, t.KeyFile, err)
 	}
-	if err := requirePrivate(t.KeyFile); err != nil {
-		return nil, err
-	}
 	return &c, nil
 }
 
-// readNamed reads and decodes a text file. Its error names the file exactly once.
-func readNamed(path string, readFile func(string) ([]byte, error)) ([]byte, error) {
-	b, err := readFile(path)
-	if err == nil {
-		b, err = textfile.Decode(b)
-	}
-	if err != nil {
-		if pe, ok := errors.AsType[*fs.PathError](err); ok {
-			err = pe.Err
-		}
-		return nil, fmt.Errorf("%s cannot be read: %w", path, err)
-	}
-	return b, nil
-}
-
-// readSecret is readNamed for a password, a token or a key. It refuses ansible-vault's ciphertext.
-func readSecret(path string, readFile func(string) ([]byte, error)) ([]byte, error) {
-	text, err := readNamed(path, readFile)
-	if err == nil && textfile.IsVault(text) {
-		return nil, fmt.Errorf("%s: %w", path, textfile.ErrVault)
-	}
-	return text, err
-}
-
 func firstLine(kind, path string, readFile func(string) ([]byte, error)) (string, error) {
-	data, err := readSecret(path, readFile)
+	data, err := textfile.ReadSecret(path, readFile)
 	if err != nil {
 		return "", fmt.Errorf("%s file %w", kind, err)
-	}
-	if err := requirePrivate(path); err != nil {
-		return "", err
 	}
 	first, _ := textfile.FirstLine(data)
 	return first, nil
@@ -158,7 +126,7 @@ func readCAs(path string, readFile func(string) ([]byte, error)) (*x509.CertPool
 	if path == "" {
 		return nil, nil
 	}
-	b, err := readNamed(path, readFile)
+	b, err := textfile.ReadWith(path, readFile)
 	if err != nil {
 		return nil, err
 	}

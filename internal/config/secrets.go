@@ -3,11 +3,30 @@ package config
 import (
 	"encoding/hex"
 	"net/netip"
+	"path/filepath"
 	"reflect"
 	"slices"
 	"strings"
 	"unicode"
+
+	"rhid/internal/sys/textfile"
 )
+
+// secretPath returns the file that a key names, if that file holds a secret, and otherwise "".
+func secretPath(key, value string) string {
+	if value == "" {
+		return ""
+	}
+	switch key {
+	case "password_file", "secret_file", "token_file", "community_file", "auth_file", "priv_file", "key_file":
+		return value
+	case "password_credential":
+		if dir := textfile.CredentialsDir(); dir != "" {
+			return filepath.Join(dir, value)
+		}
+	}
+	return ""
+}
 
 // Secrets returns the texts that must not leave this host: the secret values of a configuration, the lines of the
 // files that it names for secrets, and their longer parts, which a message may quote alone. Unreadable files are left out.
@@ -52,7 +71,6 @@ func (c *secretCollector) walk(v reflect.Value, key string, secret bool) {
 }
 
 func (c *secretCollector) addValue(text, key string, secret bool) {
-	public := []string{"ca_file", "client_ca_file", "cert_file", "template_file", "maintenance_file", "pid_file"}
 	_, query, _ := strings.Cut(text, "?")
 	switch {
 	case secret && key == "send_hex": // a reply may quote it decoded
@@ -63,13 +81,19 @@ func (c *secretCollector) addValue(text, key string, secret bool) {
 		c.add(text)
 	case key == "path" && strings.Contains(query, "="):
 		c.add(query)
-	case text != "" && strings.HasSuffix(key, "_file") && !slices.Contains(public, key):
-		content, _ := c.readFile(text) //nolint:errcheck // what this process cannot read, it cannot give away
-		for line := range strings.Lines(string(content)) {
-			line = strings.TrimSpace(line)
-			if !strings.HasPrefix(line, "-----") {
-				c.add(line)
-			}
+	case secretPath(key, text) != "":
+		c.addFile(secretPath(key, text))
+	}
+}
+
+// addFile adds the lines of a file as rhid uses them, and as they are stored, which is what a script may print.
+func (c *secretCollector) addFile(path string) {
+	stored, _ := c.readFile(path)         //nolint:errcheck // what this process cannot read, it cannot give away
+	decoded, _ := textfile.Decode(stored) //nolint:errcheck // rhid does not use a file that it cannot decode
+	for line := range strings.Lines(string(stored) + "\n" + string(decoded)) {
+		line = strings.TrimSpace(line)
+		if line != "" && !strings.HasPrefix(line, "-----") {
+			c.add(line)
 		}
 	}
 }

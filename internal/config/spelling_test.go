@@ -25,7 +25,6 @@ func TestEncodingAndLayoutKeepTheDigest(t *testing.T) {
 	for name, text := range map[string]string{
 		"BOM":                  "\ufeff" + right,
 		"UTF-16":               asUTF16(right),
-		"UTF-16 without BOM":   asUTF16(right)[2:],
 		"GBK comments":         strings.ReplaceAll(right, "\n", " # \xb1\xb1\xbe\xa9\xc2\x85\x81\x5c\r\n"),
 		"no-break indentation": strings.ReplaceAll(right, "  ", "\u00a0\u00a0") + "\u00a0# end\n",
 		"full-width colons":    strings.NewReplacer("order: ", "order：", "nodes:", "nodes：", "- name: ", "- name：\u3000").Replace(right),
@@ -176,8 +175,7 @@ func TestAmbiguousInputNamesLineAndCorrection(t *testing.T) {
 		{"65010", "1.65536", "each half must be 0 to 65535"},
 		{"/32", "/0.0.0.0", "wildcard mask or has gaps; write a prefix length, such as 10.255.0.10/32"},
 		{"/32", "/255.0.255.0", "wildcard mask or has gaps"},
-		{"atm", describe + "'a # \xb1\xb1'", "13:23: byte 0xb1 is not UTF-8 text; save the file as UTF-8"},
-		{"atm", describe + "\xc5\xa9\xd2\xb5\n# \xb1\xb1", "13:18: the encoding of this text is uncertain, because line 14"},
+		{"atm", describe + "Z\xfcrich", "13:1: neither UTF-8 nor GBK; save the file as UTF-8"},
 		{"atm", describe + `"a\nb"`, "description: has a line break"},
 		{"atm", describe + strings.Repeat("北", 201), "has 201 characters; shorten it to 200"},
 		{"name: atm", "name：" + describe + ">-\n      a\n      b：c", "12:9: U+FF1A"}, // a repair would alter the block

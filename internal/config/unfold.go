@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"rhid/internal/config/strict"
+	"rhid/internal/sys/textfile"
 )
 
 // Sharing holds the keys that unfolding removes before the configuration is decoded.
@@ -75,7 +76,7 @@ func (u *unfolding) include(file string, n *strict.Node) *strict.Node {
 				u.doc.ErrorAt(item, p, "%s is part of the configuration already", name)
 				continue
 			}
-			data, err := readNamed(name, u.read)
+			data, err := textfile.ReadWith(name, u.read)
 			if err != nil {
 				u.doc.ErrorAt(item, p, "%v", err)
 				continue

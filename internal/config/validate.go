@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"rhid/internal/config/strict"
+	"rhid/internal/sys/textfile"
 )
 
 // maxSocketPath is what fits into a unix socket's address (unix(7)).
@@ -222,7 +223,7 @@ func (v *validator) cluster() {
 	at := strict.Path{"cluster"}
 	v.name(at.With("name"), c.Name)
 	if c.KeyFile != "" && v.absolute(at.With("key_file"), c.KeyFile) && v.readFile != nil {
-		err := requirePrivate(c.KeyFile)
+		err := textfile.RequirePrivate(c.KeyFile)
 		v.refuse(err != nil, at.With("key_file"), "%v", err)
 	}
 	v.refuse(c.Insecure && c.KeyFile != "", at.With("insecure"), "there is a key_file: leave out one of them")

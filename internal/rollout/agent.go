@@ -259,6 +259,9 @@ func (a *Agent) preview(ctx context.Context) (reply, error) {
 // previewRollout asks the daemon what a rollout of a configuration would do.
 func (a *Agent) previewRollout(ctx context.Context, text string, plan *planRequest) (reply, error) {
 	answer := reply{Resembles: a.findCloserRevision(plan.Compare)}
+	if err := refuseExposedSecrets(text); err != nil {
+		return answer, err
+	}
 	preview, err := a.client(ctx).PreviewRollout(ctx, control.RolloutPreviewRequest{Configuration: text, AwaitsFiles: plan.AwaitsFiles})
 	if err != nil {
 		return answer, err

@@ -364,3 +364,14 @@ func (n *node) newSecrets() (paths []string) {
 func mayLackFiles(refusal error, paths []string) bool {
 	return control.CodeOf(refusal) == control.CodeInvalidConfiguration && len(paths) > 0
 }
+
+// refuseExposedSecrets returns an error for each secret file of a configuration that other users of this host can
+// access. The agent checks that itself, because the daemon that previews an upgrade still runs the old program.
+func refuseExposedSecrets(text string) (err error) {
+	if cfg, invalid := config.Parse("configuration", []byte(text), nil); invalid == nil { // the daemon reports an invalid text
+		for _, path := range config.SecretFiles(cfg) {
+			err = errors.Join(err, textfile.RequirePrivate(path))
+		}
+	}
+	return err
+}

@@ -1,6 +1,7 @@
 package rollout
 
 import (
+	"os"
 	"slices"
 	"testing"
 
@@ -58,4 +59,19 @@ func TestNodesThatKeepASecretShareOneWarning(t *testing.T) {
 	if diff := cmp.Diff(want, plan.Warnings); diff != "" {
 		t.Error(diff)
 	}
+}
+
+// The daemon accepts the text of this preview, as that of the last release would.
+func TestDryRunRefusesAnExposedSecret(t *testing.T) {
+	p := startPair(t)
+	token := p.root + "/token"
+	write(t, token, "0123456789abcdef\n")
+	must(t, os.Chmod(token, 0o644))
+	file := p.fetch(p.a, 0)
+	write(t, file, readText(t, file)+`notify: [{name: n, webhook: {url: "http://127.0.0.1:9/", token_file: `+token+"}}]\n")
+	r := Rollout{File: file}
+	p.equip(&r)
+	defer r.Close()
+	_, err := r.Prepare()
+	wantError(t, err, "chmod 600 "+token)
 }

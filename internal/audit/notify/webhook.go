@@ -66,9 +66,10 @@ func buildRequest(ctx context.Context, w *config.Webhook, m Message) (*http.Requ
 }
 
 // followOnlyPOST is the redirect policy of webhooks. It does not follow 301, 302 and 303, which would drop the
-// body.
+// body. Nor does it leave HTTPS, which would send the token in clear text.
 func followOnlyPOST(next *http.Request, via []*http.Request) error {
-	if next.Method != http.MethodPost || len(via) >= maxRedirects {
+	leavesHTTPS := via[0].URL.Scheme == "https" && next.URL.Scheme != "https"
+	if next.Method != http.MethodPost || leavesHTTPS || len(via) >= maxRedirects {
 		return http.ErrUseLastResponse
 	}
 	next.Header.Del("Referer") // the URL may hold a secret

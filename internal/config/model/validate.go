@@ -17,8 +17,8 @@ import (
 // The daemon does not call Validate when it starts, because a fault of one check or of another node must not keep a
 // node down.
 func Validate(path string, cfg *config.Config) error {
-	if encrypted := cfg.Written.Secrets.Encrypted; encrypted != nil {
-		return encrypted
+	if refused := slices.Concat(cfg.Written.Secrets.Unusable, cfg.Written.Secrets.Leaks); len(refused) > 0 {
+		return refused
 	}
 	if ambiguities := cfg.Written.Ambiguities; ambiguities != nil {
 		return ambiguities

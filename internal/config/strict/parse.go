@@ -43,11 +43,6 @@ func parse(file string, data []byte, report func(Place, string)) *Node {
 		report(top, fmt.Sprintf("the file has more than %d lines and commas", MaxValues))
 		return nil
 	}
-	original := data
-	isUTF8 := utf8.Valid(data)
-	if !isUTF8 {
-		data = maskNonASCII(data)
-	}
 	var roots []*yaml.Node
 	loader, err := yaml.NewLoader(bytes.NewReader(data), yaml.WithPlugin(loaderlimits.New(loaderlimits.DepthFunc(tooDeep))))
 	for err == nil && len(roots) < 2 {
@@ -64,16 +59,11 @@ func parse(file string, data []byte, report func(Place, string)) *Node {
 			at.Column = column
 			msg = invalidYAML + typo
 		}
-		if !isUTF8 {
-			msg += "; the file is also not UTF-8, so look for full-width punctuation and no-break spaces"
-		}
 		report(Place{file, at.Line, at.Column}, msg)
 	case len(roots) == 0:
 		report(top, "the file is empty")
 	case len(roots) == 2:
 		report(Place{file, roots[1].Line, roots[1].Column}, "a second YAML document begins here; only one is read")
-	case !isUTF8 && firstMaskedLine(roots[0]) > 0:
-		report(encodingError(file, original, firstMaskedLine(roots[0])))
 	default:
 		b := &builder{file: file, anchors: map[*yaml.Node]*Node{}, report: report}
 		return b.build(roots[0], 0)
@@ -123,9 +113,6 @@ func syntaxError(err error, data []byte) (at yaml.Mark, msg string) {
 	}
 	if e.Stage == yaml.ReaderStage {
 		i := min(e.Mark.Index, len(data)-1)
-		if first := bytes.IndexRune(data, utf8.RuneError); first >= 0 {
-			i = first
-		}
 		line := data[bytes.LastIndexByte(data[:i], '\n')+1 : i]
 		return yaml.Mark{Line: bytes.Count(data[:i], []byte("\n")) + 1, Column: utf8.RuneCount(line) + 1},
 			fmt.Sprintf("byte 0x%02x is not UTF-8 text", data[i])

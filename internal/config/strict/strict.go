@@ -1,11 +1,11 @@
 package strict
 
 import (
+	"errors"
 	"fmt"
 	"reflect"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"rhid/internal/sys/textfile"
 )
@@ -24,14 +24,17 @@ func Read(file string, data []byte) (*Document, error) {
 
 // Add parses another file of the document and returns its root, or nil after an error.
 func (doc *Document) Add(file string, data []byte) *Node {
-	data, err := textfile.Decode(data)
+	data, err := textfile.ToUTF8(data)
 	if err != nil {
-		doc.add(Place{file, 1, 1}, nil, err.Error())
+		at, msg := Place{file, 1, 1}, err.Error()
+		if e, ok := errors.AsType[*textfile.EncodingError](err); ok {
+			at.Line = e.Line
+			msg = e.Cause
+		}
+		doc.add(at, nil, msg)
 		return nil
 	}
-	if utf8.Valid(data) {
-		doc.sources[file] = data
-	}
+	doc.sources[file] = data
 	before := len(doc.errs)
 	root := parse(file, data, func(at Place, msg string) { doc.add(at, nil, msg) })
 	if len(doc.errs) > before || doc.truncated {

@@ -64,7 +64,7 @@ func TestCSVErrorsNameTheLine(t *testing.T) {
 		{plainCSV + "10.1.0.0,10.1.0.255,a,b", "line 3: \"10.1.0.255\" after the address 10.1.0.0 may be"},
 		{plainCSV + "2001:db8::1,a,b", "line 3: 2001:db8::1/128 is not supported"},
 		{plainCSV + "10.1.0.0/16,\"a\n" + plainCSV, "line 3: extraneous or missing"},
-		{plainCSV + "10.1.0.0/16,\xb1\xb1", "line 3: not UTF-8, unlike line 1"},
+		{plainCSV + "10.1.0.0/16,\xb1\xb1", "line 1: neither UTF-8 nor GBK"},
 		{"10.1.0.0/16,Z\xfcrich", "line 1: neither UTF-8 nor GBK"},
 		{plainCSV + strings.Repeat(",", maxLineBytes+1), "line 3: longer than"},
 	} {

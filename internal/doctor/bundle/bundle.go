@@ -44,6 +44,8 @@ func New(w io.Writer, secrets []string) *Archive {
 		if len(secret) >= shortestSecret {
 			quoted := fmt.Sprintf("%q", secret)
 			forms = append(forms, secret, quoted[1:len(quoted)-1], url.QueryEscape(secret), base64.RawStdEncoding.EncodeToString([]byte(secret)))
+			// JSON and the journal replace each byte that is not UTF-8, as those of a password in GBK.
+			forms = append(forms, string([]rune(secret)))
 		}
 	}
 	slices.SortFunc(forms, func(a, b string) int { return cmp.Or(len(b)-len(a), strings.Compare(a, b)) })

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestDecodeSecretRefusesVaultFiles(t *testing.T) {
+func TestReadSecretRefusesVaultFiles(t *testing.T) {
 	const body = "\n6231336539666234306139346433616338376437376461363365363430623138\n"
 	for text, vault := range map[string]bool{
 		"$ANSIBLE_VAULT;1.1;AES256" + body:                          true,
@@ -20,8 +20,9 @@ func TestDecodeSecretRefusesVaultFiles(t *testing.T) {
 		"$ANSIBLE_VAULT\n": false,
 		"secret\n# was $ANSIBLE_VAULT;1.1;AES256\n": false,
 	} {
-		if _, err := DecodeSecret([]byte(text)); errors.Is(err, ErrVault) != vault {
-			t.Errorf("DecodeSecret(%q) returned %v; is a vault file: %v", text, err, vault)
+		read := func(string) ([]byte, error) { return []byte(text), nil }
+		if _, err := ReadSecret("secret", read); errors.Is(err, ErrVault) != vault {
+			t.Errorf("ReadSecret(%q) returned %v; is a vault file: %v", text, err, vault)
 		}
 	}
 }

@@ -1,56 +1,133 @@
 // Package textfile reads text as editors and shells save it: in UTF-8 with or
-// without a byte order mark (BOM), or in UTF-16. Errors never quote the content.
+// without a byte order mark (BOM), or in UTF-16 with one. Errors never quote the content.
 package textfile
 
 import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io"
+	"io/fs"
 	"os"
+	"syscall"
 	"unicode/utf8"
 
+	"golang.org/x/text/encoding/simplifiedchinese"
 	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 )
 
-// Read returns the content of a file as Decode converts it.
-func Read(path string) ([]byte, error) {
-	data, err := os.ReadFile(path)
+// EncodingError says where and why a file's bytes are not text.
+type EncodingError struct {
+	Line  int
+	Cause string // with the correction
+}
+
+func (e *EncodingError) Error() string { return fmt.Sprintf("line %d: %s", e.Line, e.Cause) }
+
+func encodingErrorAt(text []byte, offset int, cause string) error {
+	return &EncodingError{Line: bytes.Count(text[:offset], []byte("\n")) + 1, Cause: cause + "; save the file as UTF-8"}
+}
+
+// replacement is what a decoder puts in place of bytes that are invalid in its encoding.
+const replacement = "\ufffd"
+
+// Decode converts UTF-16 to UTF-8 and removes a leading BOM. Other data is returned unchanged,
+// because a password or a path must keep its bytes, whatever their 8-bit encoding.
+func Decode(data []byte) ([]byte, error) {
+	text, _, err := transform.Bytes(unicode.BOMOverride(transform.Nop), data)
 	if err != nil {
 		return nil, err
 	}
-	if data, err = Decode(data); err != nil {
-		return nil, fmt.Errorf("%s: %w", path, err)
+	if i := bytes.IndexByte(text, 0); i >= 0 {
+		return nil, encodingErrorAt(text, i, "has a zero byte, as in a binary file, UTF-32, or UTF-16 without a byte order mark")
 	}
-	return data, nil
+	if i := bytes.Index(text, []byte(replacement)); i >= 0 && !bytes.Contains(data, []byte(replacement)) {
+		return nil, encodingErrorAt(text, i, "the UTF-16 text is truncated or mixes encodings")
+	}
+	return bytes.TrimLeft(text, "\ufeff"), nil
 }
 
-// Decode converts UTF-16 to UTF-8 and removes a leading BOM. Other data is
-// returned unchanged, since a password may be in any 8-bit encoding.
-func Decode(data []byte) ([]byte, error) {
-	if bytes.HasPrefix(data, []byte("\xff\xfe\x00\x00")) || bytes.HasPrefix(data, []byte("\x00\x00\xfe\xff")) {
-		return nil, errors.New("the file is UTF-32; save it as UTF-8")
+// ToUTF8 is Decode for a file whose characters matter, and not its bytes. It reads what is not UTF-8 as GBK.
+func ToUTF8(data []byte) ([]byte, error) {
+	data, err := Decode(data)
+	if err != nil || utf8.Valid(data) {
+		return data, err
 	}
-	if order, ok := detectUTF16(data); ok {
-		utf16 := unicode.UTF16(order, unicode.IgnoreBOM)
-		text, decodeErr := utf16.NewDecoder().Bytes(data)
-		// The decoder replaces damaged characters silently; a round trip reveals them.
-		again, encodeErr := utf16.NewEncoder().Bytes(text)
-		if decodeErr != nil || encodeErr != nil || !bytes.Equal(again, data) {
-			return nil, errors.New("the file starts as UTF-16 but is truncated or mixes encodings; save it as UTF-8")
+	text, err := simplifiedchinese.GB18030.NewDecoder().Bytes(data)
+	if err != nil {
+		return nil, err
+	}
+	invalid := bytes.Index(text, []byte(replacement))
+	if invalid < 0 && !hasAdjacentHighBytes(data) {
+		invalid = bytes.IndexFunc(text, func(r rune) bool { return r >= utf8.RuneSelf })
+	}
+	if invalid >= 0 {
+		return nil, encodingErrorAt(text, invalid, "neither UTF-8 nor GBK")
+	}
+	return text, nil
+}
+
+// hasAdjacentHighBytes reports whether data has two non-ASCII bytes in a row, as every Chinese text does. The decoder
+// alone would accept Latin-1 too, and turn the "ür" of "Zürich" into a Chinese character.
+func hasAdjacentHighBytes(data []byte) bool {
+	for i := 1; i < len(data); i++ {
+		if data[i-1] >= utf8.RuneSelf && data[i] >= utf8.RuneSelf {
+			return true
 		}
-		data = text
 	}
-	return bytes.TrimLeft(data, "\ufeff"), nil
+	return false
 }
 
-// detectUTF16 recognises a BOM, or two ASCII characters padded with zero bytes.
-func detectUTF16(data []byte) (order unicode.Endianness, ok bool) {
-	isASCII := func(high, low int) bool { return data[high] == 0 && data[low] != 0 && data[low] < utf8.RuneSelf }
-	switch {
-	case bytes.HasPrefix(data, []byte("\xff\xfe")), len(data) >= 4 && isASCII(1, 0) && isASCII(3, 2):
-		return unicode.LittleEndian, true
-	case bytes.HasPrefix(data, []byte("\xfe\xff")), len(data) >= 4 && isASCII(0, 1) && isASCII(2, 3):
-		return unicode.BigEndian, true
+// Read returns the content of a file as Decode converts it.
+func Read(path string) ([]byte, error) { return ReadWith(path, os.ReadFile) }
+
+// ReadWith is Read with another source of the file's bytes. Its error names the file exactly once.
+func ReadWith(path string, readFile func(string) ([]byte, error)) ([]byte, error) {
+	text, err := readFile(path)
+	if err == nil {
+		text, err = Decode(text)
 	}
-	return order, false
+	if err != nil {
+		if pe, ok := errors.AsType[*fs.PathError](err); ok {
+			err = pe.Err
+		}
+		return nil, fmt.Errorf("%s cannot be read: %w", path, err)
+	}
+	return text, nil
+}
+
+// ReadRegular returns the bytes of a file that has at most limit of them. It must be a regular file, because a pipe
+// or a device could block the daemon.
+func ReadRegular(path string, limit int64) ([]byte, error) {
+	f, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK|syscall.O_NOCTTY, 0)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	info, err := f.Stat()
+	if err != nil {
+		return nil, err
+	}
+	if !info.Mode().IsRegular() {
+		return nil, &fs.PathError{Op: "read", Path: path, Err: fmt.Errorf("not a file: %s", describeFileType(info.Mode()))}
+	}
+	if info.Size() > limit {
+		return nil, &fs.PathError{Op: "read", Path: path, Err: fmt.Errorf("it has %d bytes, more than the limit of %d",
+			info.Size(), limit)}
+	}
+	return io.ReadAll(io.LimitReader(f, limit+1))
+}
+
+func describeFileType(m fs.FileMode) string {
+	switch {
+	case m.IsDir():
+		return "a directory"
+	case m&fs.ModeNamedPipe != 0:
+		return "a pipe"
+	case m&fs.ModeSocket != 0:
+		return "a socket"
+	default:
+		return "a device"
+	}
 }

@@ -15,8 +15,8 @@ func TestDecode(t *testing.T) {
 		{"BOM", "\ufeffpw", "pw", ""},
 		{"UTF-16LE", "\xff\xfep\x00\xc6\x5b", "p密", ""},
 		{"UTF-16BE", "\xfe\xff\x00p\x5b\xc6", "p密", ""},
-		{"UTF-16LE without BOM", "p\x00w\x00", "pw", ""},
-		{"UTF-16BE without BOM", "\x00p\x00w", "pw", ""},
+		{"UTF-16LE without BOM", "p\x00w\x00", "", "without a byte order mark"},
+		{"UTF-16BE without BOM", "\x00p\x00w", "", "without a byte order mark"},
 		{"appended newline", "\xff\xfep\x00\n", "", "mixes encodings"},
 		{"lone surrogate", "\xff\xfe\x00\xd8p\x00", "", "mixes encodings"},
 		{"UTF-32", "\xff\xfe\x00\x00p\x00\x00\x00", "", "UTF-32"},
@@ -28,6 +28,25 @@ func TestDecode(t *testing.T) {
 	}
 }
 
+func TestToUTF8(t *testing.T) {
+	for data, want := range map[string]string{
+		"北京":                  "北京",
+		"\xb1\xb1\xbe\xa9":    "北京",
+		"\xd6\xec\xe9\x46":    "朱镕",
+		"\xff\xfe\x17\x53":    "北",
+		"a\nZ\xfcrich":        "line 2: neither UTF-8 nor GBK; save the file as UTF-8",
+		"\xb1\xb1\n\ncaf\xe9": "line 3: neither UTF-8 nor GBK; save the file as UTF-8",
+	} {
+		got, err := ToUTF8([]byte(data))
+		if err != nil {
+			got = []byte(err.Error())
+		}
+		if string(got) != want {
+			t.Errorf("%q: got %q, want %q", data, got, want)
+		}
+	}
+}
+
 func FuzzDecode(f *testing.F) {
 	f.Add("密码\r\n")
 	f.Add("\xff\xfe\x00\xd8")
@@ -35,8 +54,11 @@ func FuzzDecode(f *testing.F) {
 		if got, err := Decode([]byte(text)); err == nil && strings.HasPrefix(string(got), "\ufeff") {
 			t.Errorf("the BOM remains in %q", got)
 		}
+		if got, err := ToUTF8([]byte(text)); err == nil && !utf8.Valid(got) {
+			t.Errorf("%q is not UTF-8", got)
+		}
 		encoded, err := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String("x" + text)
-		if err != nil || !utf8.ValidString(text) {
+		if err != nil || !utf8.ValidString(text) || strings.ContainsAny(text, "\x00"+replacement) {
 			return
 		}
 		if got, err := Decode([]byte(encoded)); string(got) != "x"+text {

@@ -29,7 +29,7 @@ services:
   - {name: g, vips: [10.255.0.7/32], check: {type: haproxy, address: "127.0.0.1:7", backend: b, user: u, password: SECRET-haproxy}}
   - {name: h, vips: [10.255.0.8/32], check: {type: radius, address: "127.0.0.1:7", secret: SECRET-radius, user: u, password: SECRET-user}}
   - {name: i, vips: [10.255.0.9/32], check: {type: radius, address: "127.0.0.1:7", secret_file: /tmp/secrets/radius, request: status}}
-  - {name: j, vips: [10.255.0.10/32], check: {type: ftp, address: "127.0.0.1:7", user: u, password_file: /tmp/secrets/ftp}}
-  - {name: k, vips: [10.255.0.11/32], check: {type: ldap, address: "127.0.0.1:7", bind_dn: cn=u, password: SECRET-ldap}}
-  - {name: l, vips: [10.255.0.12/32], check: {type: postgres, address: "127.0.0.1:7", user: u, password: SECRET-sql, query: "select 'SECRET-row'"}}
+  - {name: j, vips: [10.255.0.10/32], check: {type: ftp, tls: none, address: "127.0.0.1:7", user: u, password_file: /tmp/secrets/ftp}}
+  - {name: k, vips: [10.255.0.11/32], check: {type: ldap, tls: none, address: "127.0.0.1:7", bind_dn: cn=u, password: SECRET-ldap}}
+  - {name: l, vips: [10.255.0.12/32], check: {type: postgres, tls: false, address: "127.0.0.1:7", user: u, password: SECRET-sql, query: "select 'SECRET-row'"}}
   - {name: m, vips: [10.255.0.13/32], check: {type: iso8583, address: "127.0.0.1:7", fields: {"48": SECRET-field}}}

@@ -1,0 +1,127 @@
+package config
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"rhid/internal/config/strict"
+)
+
+// A new key that names a file must be added to secretPath, or else to the list here.
+func TestEveryFileKeyIsClassified(t *testing.T) {
+	t.Setenv("CREDENTIALS_DIRECTORY", "/run/credentials")
+	public := []string{"ca_file", "client_ca_file", "cert_file", "template_file", "maintenance_file", "pid_file"}
+	for _, field := range modelFields() {
+		namesFile := strings.HasSuffix(field.Name, "_file") || strings.HasSuffix(field.Name, "_credential")
+		if isSecret := secretPath(field.Name, "x") != ""; namesFile && isSecret == slices.Contains(public, field.Name) {
+			t.Errorf("%s must be either a secret in secretPath or public in this test", field.name)
+		}
+	}
+}
+
+// referenceWithSecrets returns docs/reference.yaml, which has every key, with a new file of mode 0644 for each secret.
+// The map has the secret of each file.
+func referenceWithSecrets(t *testing.T, encode func(string) string) (text []byte, secrets map[string]string) {
+	t.Helper()
+	dir := t.TempDir()
+	t.Setenv("CREDENTIALS_DIRECTORY", dir)
+	reference, err := os.ReadFile(referenceFile)
+	if err != nil {
+		t.Fatal(err)
+	}
+	secrets = map[string]string{}
+	setting := regexp.MustCompile(`^([ -]*)(\w+): `)
+	for line := range strings.Lines(string(reference)) {
+		if match := setting.FindStringSubmatch(line); match != nil && secretPath(match[2], "x") != "" {
+			name := fmt.Sprintf("%s.%d.txt", match[2], len(secrets))
+			path := filepath.Join(dir, name)
+			secrets[path] = fmt.Sprintf("hunter-%d-x", len(secrets))
+			if err := os.WriteFile(path, []byte(encode(secrets[path])), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			if err := os.Chmod(path, 0o644); err != nil {
+				t.Fatal(err)
+			}
+			line = match[0] + path + "\n"
+			if match[2] == "password_credential" {
+				line = match[0] + name + "\n"
+			}
+		}
+		text = append(text, line...)
+	}
+	return text, secrets
+}
+
+func TestEveryKindOfSecretMustBePrivate(t *testing.T) {
+	text, secrets := referenceWithSecrets(t, func(secret string) string { return secret })
+	doc, err := strict.Read("reference.yaml", text)
+	if err != nil {
+		t.Fatal(err)
+	}
+	leaks := inspectSecrets(parseValid(t, string(text)), doc.Root, ReadFile).Leaks
+	for path := range secrets {
+		if !slices.ContainsFunc(leaks, func(e strict.Error) bool { return strings.Contains(e.Msg, "chmod 600 "+path) }) {
+			t.Errorf("%s is accepted with mode 0644", path)
+		}
+	}
+	t.Logf("%d secret files", len(secrets))
+}
+
+func TestEveryKindOfSecretIsFoundInEachEncoding(t *testing.T) {
+	for name, encode := range map[string]func(string) string{
+		"LF":       func(s string) string { return s + "\n" },
+		"CRLF":     func(s string) string { return s + "\r\n" },
+		"BOM":      func(s string) string { return "\ufeff" + s + "\r\n" },
+		"UTF-16LE": func(s string) string { return asUTF16(s + "\r\n") },
+		"UTF-16BE": func(s string) string { return "\xfe\xff\x00" + strings.Join(strings.Split(s, ""), "\x00") },
+		"GBK":      func(s string) string { return s + "\r\n# \xb1\xb1\xbe\xa9\r\n" },
+	} {
+		text, secrets := referenceWithSecrets(t, encode)
+		found := Secrets(parseValid(t, string(text)), ReadFile)
+		for path, secret := range secrets {
+			if !slices.Contains(found, secret) {
+				t.Errorf("%s: a bundle would not mask the secret in %s", name, path)
+			}
+		}
+	}
+}
+
+func TestClearTextMustBeStated(t *testing.T) {
+	const page = "type: haproxy, backend: b, user: u, password: p"
+	for check, want := range map[string]string{
+		"type: postgres, user: u, password: p":             "add tls: true, or tls: false",
+		"type: postgres, user: u, password_file: /p":       "add tls: true, or tls: false",
+		"type: postgres, user: u, password: p, tls: false": "",
+		"type: postgres, user: u, password: p, tls: true":  "",
+		"type: postgres":                                    "",
+		"type: LDAP, bind_dn: cn=u, password: p":            "add tls: starttls or tls: ldaps, or tls: none",
+		"type: ldap, bind_dn: cn=u, password: p, tls: none": "",
+		"type: ftp, password_file: /p":                      "add tls: explicit, or tls: none",
+		"type: ftp, password: p, tls: none":                 "",
+		"type: mysql, user: u, password: p":                 "",
+		page:                                                "on its way to 10.9.1.1:80; add tls: true, or tls: false",
+		page + ", address: 10.1.0.11:8404":                  "on its way to 10.1.0.11:8404",
+		page + ", address: self:8404":                       "",
+		page + ", address: 127.0.0.1:8404":                  "",
+		page + ", tls: false":                               "",
+		page + ", tls: true":                                "",
+	} {
+		text := strings.Replace(right, "type: http,", check+",", 1)
+		if strings.Contains(check, "address") {
+			text = strings.Replace(text, "servers:", "# servers:", 1)
+		}
+		cfg := parseValid(t, text)
+		leaks := cfg.Written.Secrets.Leaks
+		if (leaks != nil) != (want != "") || (leaks != nil && !strings.Contains(leaks.Error(), want)) {
+			t.Errorf("%s: got %v, want %q", check, leaks, want)
+		}
+		if again := parseValid(t, Text(cfg)).Written.Secrets.Leaks; want == "" && again != nil {
+			t.Errorf("%s: the resolved text is refused: %v", check, again)
+		}
+	}
+}
