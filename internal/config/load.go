@@ -173,7 +173,7 @@ func (v *validator) password(p strict.Path, r *Router) {
 	file, cred := p.With("password_file"), p.With("password_credential")
 	v.refuse(r.PasswordFile == "" && v.doc.Has(file), file, "must not be empty")
 	if r.PasswordFile != "" && v.absolute(file, r.PasswordFile) {
-		v.sharedSecret(file, r.Password)
+		readUsable(v, file, r.Password)
 	}
 	if r.PasswordCred == "" {
 		return
@@ -182,7 +182,7 @@ func (v *validator) password(p strict.Path, r *Router) {
 	v.refuse(!credentialName.MatchString(r.PasswordCred) || strings.Trim(r.PasswordCred, ".") == "",
 		cred, "%q is not the name of a credential: letters, digits, '.', '_' and '-'", r.PasswordCred)
 	if textfile.CredentialsDir() != "" {
-		v.sharedSecret(cred, r.Password)
+		readUsable(v, cred, r.Password)
 	}
 }
 

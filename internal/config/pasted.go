@@ -81,11 +81,3 @@ func pastedTextWarnings(root *strict.Node) Errors {
 	visit(root, nil)
 	return doc.Errors()
 }
-
-// sharedSecret validates a secret that a router must match byte for byte. A space at
-// either end is legal, but usually left by "echo secret > file" on Windows.
-func (v *validator) sharedSecret(p strict.Path, read func(readFile func(string) ([]byte, error)) (string, error)) {
-	if secret := readUsable(v, p, read); secret != strings.TrimSpace(secret) {
-		v.warn(p, "the secret starts or ends with a space; delete it unless the router's secret has it too")
-	}
-}

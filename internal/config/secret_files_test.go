@@ -125,3 +125,16 @@ func TestClearTextMustBeStated(t *testing.T) {
 		}
 	}
 }
+
+func TestDoubtfulPasswordOfACheckDrawsAWarning(t *testing.T) {
+	text := strings.Replace(right, "type: http,", "type: ftp, tls: none, password_file: /missing/p,", 1)
+	for content, want := range map[string]string{"p \r\n": "starts or ends with a space", "\n": "is empty"} {
+		cfg, err := Parse("rhid.yaml", []byte(text), func(string) ([]byte, error) { return []byte(content), nil })
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := fmt.Sprint(cfg.Written.Warnings); !strings.Contains(got, want) {
+			t.Errorf("%q: the warnings are %s, want %q", content, got, want)
+		}
+	}
+}

@@ -2,6 +2,7 @@ package config
 
 import (
 	"errors"
+	"strings"
 
 	"rhid/internal/config/strict"
 	"rhid/internal/sys/textfile"
@@ -19,7 +20,7 @@ type SecretFindings struct {
 	// therefore runs its last good configuration and raises an alarm, instead of losing its services.
 	Leaks Errors
 
-	// Warnings lists the files of which rhid uses the first line and ignores further ones.
+	// Warnings lists the files whose first line may not be the secret that was meant.
 	Warnings Errors
 }
 
@@ -72,7 +73,7 @@ func (s *secretInspector) file(n *strict.Node, p strict.Path, path string, oneLi
 	s.seen[path] = true
 	text, err := textfile.ReadSecret(path, s.readFile)
 	_, isMisencoded := errors.AsType[*textfile.EncodingError](err)
-	_, further := textfile.FirstLine(text)
+	first, further := textfile.FirstLine(text)
 	switch {
 	case errors.Is(err, textfile.ErrExposed):
 		s.leaks.ErrorAt(n, p, "%v", err)
@@ -81,5 +82,9 @@ func (s *secretInspector) file(n *strict.Node, p strict.Path, path string, oneLi
 	case oneLine && further > 0:
 		s.warnings.ErrorAt(n, p, "%s has %d lines with text, and only its first line is the secret; "+
 			"remove the others, or decrypt the file if it is encrypted", path, further+1)
+	case oneLine && err == nil && first == "":
+		s.warnings.ErrorAt(n, p, "%s is empty; write the secret in its first line", path)
+	case oneLine && first != strings.TrimSpace(first):
+		s.warnings.ErrorAt(n, p, "the secret starts or ends with a space; delete it from %s unless the other end has it too", path)
 	}
 }

@@ -237,7 +237,7 @@ func (v *validator) bfdKey(p strict.Path, b *BFD) {
 	v.refuse(b.Auth == "" && b.KeyFile != "", at, "has no effect without auth")
 	v.refuse(b.Auth != "" && b.KeyFile == "", p.With("auth"), "needs a key: set key_file")
 	if b.KeyFile != "" && v.absolute(at, b.KeyFile) {
-		v.sharedSecret(at, b.Key)
+		readUsable(v, at, b.Key)
 	}
 }
 
