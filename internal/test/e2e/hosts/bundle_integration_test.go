@@ -45,13 +45,14 @@ func TestBundleHasNoSecret(t *testing.T) {
 	shell(n, `mkdir -p /tmp/secrets /var/lib/rhid; cd /tmp
 		openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -subj /CN=lb1 -keyout key.pem -out cert.pem`)
 	for _, file := range regexp.MustCompile(`/tmp/secrets/(\w+)`).FindAllStringSubmatch(string(config), -1) {
-		shell(n, "umask 077; echo SECRET-in-the-file-"+file[1]+" >"+file[0])
+		shell(n, "umask 077; echo SECRET-in-the-file-"+file[1]+" | iconv -t UTF-16 >"+file[0])
 	}
 	serveEcho(t, n)
 	n.StartRhid(configFile, "--node", "lb1")
 	p.WaitFor("results that quote secrets", patience, func() bool {
 		out, _ := n.Run("rhid", "events", "-o", "json")
-		return strings.Contains(out, "SECRET-environment") && slices.ContainsFunc(p.MustStatus(n).Alarms, func(a control.Alarm) bool {
+		quoted := strings.Contains(out, "SECRET-environment") && strings.Contains(out, "SECRET-in-the-file-bearer")
+		return quoted && slices.ContainsFunc(p.MustStatus(n).Alarms, func(a control.Alarm) bool {
 			return a.Code == control.AlarmNotify
 		})
 	})

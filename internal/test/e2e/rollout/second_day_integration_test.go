@@ -235,7 +235,7 @@ func (f *fleet) useSudo() {
 		testfile.Write(f.t, h.File("/etc/sudoers.d/rhid"), rule, 0o440)
 	}
 	const login = ` --ssh "ssh -o 'User admin'" `
-	f.op.Run("cd /root; echo sesame >sudo.password; echo wrong >wrong.password")
+	f.op.Run("cd /root; umask 077; echo sesame >sudo.password; echo wrong >wrong.password")
 	f.want(f.op, "rhid rollout --dry-run --sudo"+login, false, "!requiretty")
 	for _, h := range f.hosts {
 		testfile.Write(f.t, h.File("/etc/sudoers.d/rhid"), rule+"Defaults!/usr/bin/rhid !requiretty\n", 0o440)

@@ -33,3 +33,4 @@ services:
   - {name: k, vips: [10.255.0.11/32], check: {type: ldap, tls: none, address: "127.0.0.1:7", bind_dn: cn=u, password: SECRET-ldap}}
   - {name: l, vips: [10.255.0.12/32], check: {type: postgres, tls: false, address: "127.0.0.1:7", user: u, password: SECRET-sql, query: "select 'SECRET-row'"}}
   - {name: m, vips: [10.255.0.13/32], check: {type: iso8583, address: "127.0.0.1:7", fields: {"48": SECRET-field}}}
+  - {name: quote, vips: [10.255.0.14/32], check: {type: exec, shell: true, command: ["iconv -f UTF-16 /tmp/secrets/bearer; exit 2"]}}
