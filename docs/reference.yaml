@@ -1164,6 +1164,7 @@ checks:
     user: pay
     # The check logs in with the first line of this file as its password.
     password_file: /etc/rhid/pay-db.password
+    tls: true
   pool-connections:
     type: tcp-diag
     # With `connections`, the success rate is the share of connections that work. With `segments`, it is the share
@@ -1390,12 +1391,13 @@ checks:
     # rhid raises the alarm `certificate-expiring` when the server's certificate or its chain has fewer days left
     # than this. That moves no service. Set -1 for no warning. (default 14)
     warn_days: 14
-  staff-ldap-plain:
+  staff-ldap-password:
     type: ldap
     address: "10.9.1.8:389"
     bind_dn: "cn=rhid,dc=bank,dc=example"
     # The check logs in with this password. Prefer `password_file`, which keeps it out of the configuration.
     password: "<password>"
+    tls: starttls
   teller-web:
     type: http
     # The check reaches its target in this VRF (docs/how-to/vrf.md); write `default` for the default one. Without

@@ -43,6 +43,9 @@ func TestReference(t *testing.T) {
 	if warnings := cfg.Written.Warnings; len(warnings) > 0 {
 		t.Errorf("docs/reference.yaml shows what rhid advises against:\n%v", warnings)
 	}
+	if leaks := cfg.Written.Secrets.Leaks; leaks != nil {
+		t.Errorf("rhid config check refuses docs/reference.yaml:\n%v", leaks)
+	}
 	found := map[string]bool{}
 	collect(reflect.ValueOf(cfg).Elem(), found)
 	// As it was written, without what rhid fills in from other keys.

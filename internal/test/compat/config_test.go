@@ -10,9 +10,12 @@ import (
 	"testing"
 
 	"go.yaml.in/yaml/v4"
+
+	"rhid/internal/config"
 )
 
-// TestExamplesLoad covers the example files of every release.
+// TestExamplesLoad covers the example files of every release. The only refusal allowed is that of a password
+// without tls, which must name the correction.
 func TestExamplesLoad(t *testing.T) {
 	if recording() { // TestExampleConfigurations records them
 		return
@@ -20,7 +23,15 @@ func TestExamplesLoad(t *testing.T) {
 	t.Parallel()
 	forEachRelease(t, "examples", func(t *testing.T, dir string) {
 		for _, file := range glob(t, dir+"/*.yaml") {
-			mustRun(t, "config check --no-files "+file)
+			checked := run(t, "config check --no-files "+file)
+			if checked.exitCode == 0 {
+				continue
+			}
+			for line := range strings.SplitSeq(strings.TrimSpace(checked.stderr), "\n") {
+				if !strings.Contains(line, "has a password and no tls") || !strings.Contains(line, "add tls: ") {
+					t.Errorf("%s is refused: %s", file, line)
+				}
+			}
 		}
 	})
 }
@@ -47,7 +58,9 @@ func TestExampleConfigurations(t *testing.T) {
 			}
 			f := facts{}
 			f.addValues("", resolved)
-			f.addf("digest %s", configDigest(t, file)) // both ends of a rollout compute it
+			cfg, err := config.LoadAlone(file, "")
+			check(t, err)
+			f.addf("digest %s", cfg.Written.Digest) // both ends of a rollout compute it
 			f.verify(t, strings.TrimSuffix(file, ".yaml")+".txt")
 		}
 	})
