@@ -175,10 +175,13 @@ func (h *host) anycastService(defaults, sections []*directive) {
 		in.checks = []*check{alwaysUp(at)}
 	default:
 		in.checks = []*check{in.directCheck(command, in.name, anycastCommand(command))}
+		in.withdraws = true
 	}
+	fall := keys.take("check_fail")
+	in.checks[0].tolerateMissingProcess(fall.number(1, 1, 1000))
 	in.checks[0].schedule(timing{
 		interval: cmp.Or(keys.take("check_interval").seconds(0), 10*time.Second), timeout: keys.take("check_timeout").seconds(2 * time.Second),
-		fall: keys.take("check_fail").number(2, 1, 1000), rise: keys.take("check_rise").number(2, 1, 1000),
+		fall: fall.number(2, 1, 1000), rise: keys.take("check_rise").number(2, 1, 1000),
 	})
 	h.announce(in)
 }

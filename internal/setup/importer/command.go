@@ -110,7 +110,6 @@ func (in *instance) commandCheck(at *directive, name, text string) *check {
 func (c *check) exec(argv ...string) {
 	c.fields.set("type", "exec")
 	c.fields.setList("command", argv...)
-	c.fields.set("warning_is", "fail") // rhid counts exit status 1 as up by default
 	c.at.notef("runs as the unprivileged user of rhid-exec.service, on a read-only file system")
 }
 

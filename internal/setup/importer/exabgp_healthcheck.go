@@ -165,7 +165,8 @@ func (in *instance) healthcheckRoutes(run *directive) {
 	path := run.take("--as-path")
 	in.up.med = run.take("--up-metric").number(100, 0, math.MaxInt32)
 	in.up.prepends = in.prepends(cmp.Or(run.take("--up-as-path"), path))
-	if run.take("--withdraw-on-down") == nil {
+	in.withdraws = run.take("--withdraw-on-down") != nil
+	if !in.withdraws {
 		in.down = &route{localPreference: in.up.localPreference, prepends: in.prepends(cmp.Or(run.take("--down-as-path"), path))}
 		in.down.med = run.take("--down-metric").number(1000, 0, math.MaxInt32)
 	}
@@ -220,10 +221,12 @@ func (in *instance) healthcheck(run *directive) {
 		timeout.todof("rhid's checks always have a timeout; make sure that the check's is long enough")
 	}
 	const shortestPause = 100 * time.Millisecond // for a fast interval of 0
+	fall := run.take("--fall")
+	c.tolerateMissingProcess(fall.number(1, 0, 1000))
 	c.schedule(timing{
 		interval: cmp.Or(interval.seconds(0), 5*time.Second), fast: max(shortestPause, run.take("--fast-interval").seconds(time.Second)),
 		timeout: cmp.Or(timeout.seconds(5*time.Second), interval.seconds(0), 5*time.Second),
-		fall:    max(1, run.take("--fall").number(3, 0, 1000)), rise: max(1, run.take("--rise").number(3, 0, 1000)),
+		fall:    max(1, fall.number(3, 0, 1000)), rise: max(1, run.take("--rise").number(3, 0, 1000)),
 	})
 	if file := run.take("--disable"); path.IsAbs(file.arg(1)) {
 		c.fields.set("maintenance_file", file.arg(1))

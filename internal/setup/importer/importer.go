@@ -136,6 +136,9 @@ type instance struct {
 	failback fields
 	bind     string
 
+	// withdraws is set if the files have a check whose failure gives up the VIPs, whatever the other hosts can do.
+	withdraws bool
+
 	communities []string
 }
 

@@ -29,7 +29,7 @@ func TestKeepalived(t *testing.T) {
 		{"equal priorities", []string{vrrp(""), vrrp("")}, []string{"order: [lb-2, lb-1]", "nodes: {lb-2: 100, lb-1: 100}"}},
 		{"weights decide", []string{tracked(script+"weight 20", ""), tracked(script+"weight 10", "")},
 			[]string{"order: [lb-1, lb-2]  # by priority: 120, 110", `penalties: {s: "${check_weight}"}`,
-				"vars: {check_weight: 10}", "warning_is: fail"}},
+				"vars: {check_weight: 10}"}},
 		{"weight too small", []string{tracked(script+"weight -2", "priority 150"), tracked(script+"weight -2", "")},
 			[]string{"nodes: {lb-1: 150, lb-2: 100}", "penalties: {s: 2}", "TODO the weight is too small"}},
 		{"reversed weights", []string{tracked(script+"weight 20 reverse", ""), tracked(script+"weight -20 reverse", "")},
@@ -128,22 +128,22 @@ func TestNotifyMasterRunsOnlyForItsState(t *testing.T) {
 }
 
 func TestCommandChecks(t *testing.T) {
-	const command, shell = "{type: exec, command: [", "], warning_is: fail, shell: true}"
+	const command, shell = "{type: exec, command: [", "], shell: true}"
 	for line, want := range map[string]string{
 		"/usr/bin/killall -0 haproxy":      "{type: process, name: haproxy}",
 		"timeout 2s pidof nginx":           "{type: process, name: nginx}",
-		"killall haproxy":                  command + "killall, haproxy], warning_is: fail}",
-		"pgrep -f 'java.*app'":             command + `pgrep, "-f", "java.*app"], warning_is: fail}`,
+		"killall haproxy":                  command + "killall, haproxy]}",
+		"pgrep -f 'java.*app'":             command + `pgrep, "-f", "java.*app"]}`,
 		"nc -z -w 1 127.0.0.1 3306":        `{type: tcp, address: "127.0.0.1:3306"}`,
-		"nc -zu 127.0.0.1 53":              command + `nc, "-zu", 127.0.0.1, 53], warning_is: fail}`,
+		"nc -zu 127.0.0.1 53":              command + `nc, "-zu", 127.0.0.1, 53]}`,
 		"curl -skf https://[::1]/a?b":      `{type: https, address: "[::1]:443", path: "/a?b", expect_status: [200-399], skip_verify: true}`,
 		"curl -I http://localhost:81":      `{type: http, address: "localhost:81", path: /, method: HEAD, expect_status: [200-599]}`,
-		"curl -fL http://localhost":        command + `curl, "-fL", "http://localhost"], warning_is: fail}`,
+		"curl -fL http://localhost":        command + `curl, "-fL", "http://localhost"]}`,
 		"pidof a || exit 1":                command + `"pidof a || exit 1"` + shell,
 		"ls child?.pid":                    command + `"ls child?.pid"` + shell,
 		"ls /run/child[12].pid":            command + `"ls /run/child[12].pid"` + shell,
 		"ls /run/{a,b}.pid":                command + `"ls /run/{a,b}.pid"` + shell,
-		"ls '/run/child?.pid'":             command + `ls, "/run/child?.pid"], warning_is: fail}`,
+		"ls '/run/child?.pid'":             command + `ls, "/run/child?.pid"]}`,
 		"type haproxy":                     command + `"type haproxy"` + shell,
 		"curl -f http://a/?b=1&c=2":        command + `"curl -f http://a/?b=1&c=2"` + shell,
 		"exit 0":                           command + `"exit 0"` + shell,

@@ -63,6 +63,7 @@ func (t tracker) add(item, def *directive, translate func(alone bool) *check) {
 	}
 	if weight == 0 {
 		t.in.checks = append(t.in.checks, c)
+		t.in.withdraws = true
 		return
 	}
 	c.weight = max(weight, -weight)
@@ -107,6 +108,7 @@ func (t tracker) script(def *directive, alone bool) *check {
 	interval := cmp.Or(def.take("interval").seconds(0), time.Second)
 	original := timing{interval: interval, timeout: cmp.Or(def.take("timeout").seconds(0), interval),
 		fall: def.take("fall").number(1, 1, 1000), rise: def.take("rise").number(1, 1, 1000)}
+	c.tolerateMissingProcess(original.fall)
 	if alone {
 		c.scheduleAlone(original)
 	} else {
@@ -138,6 +140,8 @@ func processCheck(def *directive) *check {
 		def.todof("the process check has no arguments to match and no maximum; make sure that name and min are enough")
 	}
 	runs := func(keyword string) int { return 1 + min(int(def.take(keyword, "delay").seconds(0)/time.Second), 999) }
-	c.schedule(timing{interval: time.Second, fall: runs("terminate_delay"), rise: runs("fork_delay")})
+	original := timing{interval: time.Second, fall: runs("terminate_delay"), rise: runs("fork_delay")}
+	c.tolerateMissingProcess(original.fall)
+	c.schedule(original)
 	return c
 }

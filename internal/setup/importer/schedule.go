@@ -42,6 +42,14 @@ func (c *check) schedule(original timing) {
 	c.fields.setTiming(t)
 }
 
+// tolerateMissingProcess makes a process check wait for its failures to add up, if the files ask for more than one.
+// rhid would otherwise fail over as soon as the process exits, also in a restart that the original was told to sit out.
+func (c *check) tolerateMissingProcess(statedFall int) {
+	if statedFall > 1 && c.fields.get("type") == "process" {
+		c.fields.set("watch_exit", "false")
+	}
+}
+
 // scheduleAlone translates the original's timing to a single check. If the timeout is longer than the interval,
 // the interval is raised to match.
 func (c *check) scheduleAlone(original timing) {

@@ -214,8 +214,11 @@ func (c *cluster) writeService(w *writer, s *service) {
 	} else {
 		w.linef("    check: {all: [%s]}", strings.Join(s.checks, ", "))
 	}
-	if first.down != nil {
+	switch {
+	case first.down != nil:
 		w.linef("    all_down: announce  # there is a route even if the check fails on every node")
+	case first.withdraws:
+		w.linef("    all_down: withdraw  # as in %s; delete it to keep the last route if the check fails on every node", c.format)
 	}
 	if first.bind != "" {
 		w.linef("    vip: {bind: %s}", first.bind)

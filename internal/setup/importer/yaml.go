@@ -64,6 +64,9 @@ func needsLiteral(text string) bool {
 	return strict.HasVariables(text) || text == "true" || text == "false"
 }
 
+// booleanKeys are the keys whose values true and false are written without quotes.
+const booleanKeys = "absent allow_vip invert passive shell skip_verify ttl_security watch_exit"
+
 // String returns `key: value`.
 func (f field) String() string {
 	words := make([]string, len(f.values))
@@ -71,7 +74,7 @@ func (f field) String() string {
 		switch {
 		case i < len(f.variables) && f.variables[i] != "":
 			words[i] = `"${` + f.variables[i] + `}"`
-		case v == "true" && slices.Contains(strings.Fields("absent allow_vip invert passive shell skip_verify ttl_security"), f.key):
+		case (v == "true" || v == "false") && slices.Contains(strings.Fields(booleanKeys), f.key):
 			words[i] = v
 		default:
 			words[i] = scalar(v)

@@ -44,7 +44,6 @@ checks:
   dns:
     type: exec
     command: [/usr/local/bin/check-dns, "--name", "bank example", "--loss", "5%"]
-    warning_is: fail
     interval: 10s
     timeout: 1500ms
     fall: 3
@@ -60,6 +59,7 @@ services:
     failback: {delay: 0s}
     damping: {penalty: 0}  # as in anycast-healthchecker; delete it to hold a flapping node down
     check: www.bank.example
+    all_down: withdraw  # as in anycast-healthchecker; delete it to keep the last route if the check fails on every node
     vip: {bind: always}
   - name: dns
     vips: ["fd00:255::53/128"]
@@ -70,6 +70,7 @@ services:
     failback: {delay: 0s}
     damping: {penalty: 0}  # as in anycast-healthchecker; delete it to hold a flapping node down
     check: dns
+    all_down: withdraw  # as in anycast-healthchecker; delete it to keep the last route if the check fails on every node
     vip: {bind: always}
 
 # Translated with a difference:

@@ -60,7 +60,6 @@ checks:
   dns:
     type: exec
     command: ["dig +short @127.0.0.1 bank.example | grep -q ."]
-    warning_is: fail
     shell: true
     interval: 3s
     timeout: 2s
@@ -78,6 +77,7 @@ services:
     failback: {delay: 0s}
     damping: {penalty: 0}  # as in exabgp; delete it to hold a flapping node down
     check: {any: [web, web-patient]}
+    all_down: withdraw  # as in exabgp; delete it to keep the last route if the check fails on every node
     vip: {bind: always}
     communities: ["65010:100"]
   - name: web-2
@@ -89,6 +89,7 @@ services:
     failback: {delay: 0s}
     damping: {penalty: 0}  # as in exabgp; delete it to hold a flapping node down
     check: {any: [web, web-patient]}
+    all_down: withdraw  # as in exabgp; delete it to keep the last route if the check fails on every node
     vip: {bind: always}
     communities: ["65010:100"]
   - name: dns

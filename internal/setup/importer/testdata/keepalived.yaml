@@ -71,6 +71,7 @@ services:
     failback: {mode: never}
     damping: {penalty: 0}  # as in keepalived; delete it to hold a flapping node down
     check: web_ok
+    all_down: withdraw  # as in keepalived; delete it to keep the last route if the check fails on every node
 
 notify:
   - name: web-notify
