@@ -33,8 +33,7 @@ func (s Service) CheckKind() CheckKind {
 func (s Service) Check() string {
 	switch s.CheckKind() {
 	case CheckHAProxy:
-		const options = "\n      watch_servers: true, watch_maxconn: true, watch_exit: true"
-		return fmt.Sprintf("{type: haproxy, socket: %s, backend: %s,%s}", haproxySocket, word(s.Name), options)
+		return fmt.Sprintf("{type: haproxy, socket: %s, backend: %s}", haproxySocket, word(s.Name))
 	case CheckDNS:
 		// A dns check needs a name that the server knows. Every name server answers or refuses this query, with the
 		// same ID, and asks no other server: version.bind, type TXT, class CHAOS.
@@ -44,12 +43,7 @@ func (s Service) Check() string {
 		return fmt.Sprintf(`{type: udp, address: "self:%d", send: "\n", silence: ok}`, s.UDPPorts[0])
 	case CheckTCP:
 	}
-	return fmt.Sprintf(`{type: tcp, address: "self:%d", watch_backlog: true}`, s.Ports[0])
-}
-
-// FailsUnderLoad reports whether an overload would fail the service's health check on every node.
-func (s Service) FailsUnderLoad() bool {
-	return s.CheckKind() == CheckDNS || s.CheckKind() == CheckHAProxy
+	return fmt.Sprintf(`{type: tcp, address: "self:%d"}`, s.Ports[0])
 }
 
 // Note returns the lines that tell the operator what a kind of check proves, and what the servers notice of it.
@@ -58,7 +52,7 @@ func (k CheckKind) Note() []string {
 	case CheckHAProxy:
 		return []string{
 			"The check asks HAProxy on its socket, so it reaches no server.",
-			"With watch_exit, a restart of HAProxy moves the service; a reload does not.",
+			"A restart of HAProxy moves the service; a reload does not.",
 		}
 	case CheckDNS:
 		return []string{

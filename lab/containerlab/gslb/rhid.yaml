@@ -20,7 +20,7 @@ nodes:
 checks:
   gateway: {type: icmp, interval: 500ms}
   tcp: {type: tcp, interval: 500ms}
-  haproxy: {type: http, address: "127.0.0.1:8404", path: /healthz, dependency: local, watch_backlog: true}
+  haproxy: {type: http, address: "127.0.0.1:8404", path: /healthz, dependency: local}
   nameserver: {type: dns, address: "self:53", query: _health.gslb.bank.example, record: TXT, dependency: local}
   # Production would use a check of type load.
   not-busy: {type: file, path: /run/busy, absent: true, interval: 500ms}
@@ -30,8 +30,8 @@ services:
   # Within a site, BGP moves the public addresses between the two nodes.
   - {name: front-bj, vips: [203.0.113.10/32, 203.0.113.138/32], order: [bj1, bj2], check: haproxy}
   - {name: front-sh, vips: [198.51.100.10/32, 198.51.100.138/32], order: [sh1, sh2], check: haproxy}
-  - {name: ns1, vips: [203.0.113.53/32], order: [bj1, bj2], announcers: 2, check: nameserver, all_down: keep}
-  - {name: ns2, vips: [198.51.100.153/32], order: [sh1, sh2], announcers: 2, check: nameserver, all_down: keep}
+  - {name: ns1, vips: [203.0.113.53/32], order: [bj1, bj2], announcers: 2, check: nameserver}
+  - {name: ns2, vips: [198.51.100.153/32], order: [sh1, sh2], announcers: 2, check: nameserver}
   # Between the sites, DNS moves the clients. These services need no VIPs.
   - name: web
     servers: {addresses: ["${server_net}.1:8080", "${server_net}.2:8080"]}

@@ -28,8 +28,7 @@ nodes:
     routers: [{name: core-b, address: 10.2.2.2, asn: 65002, ttl_security: true, password_file: /etc/rhid/bgp.pw, families: [ipv4]}]
 checks:
   # Without this check, a node whose HAProxy has died would keep its VIPs.
-  # With watch_backlog, one at maxconn keeps them.
-  haproxy: {type: http, address: "127.0.0.1:8404", path: /healthz, dependency: local, watch_backlog: true}
+  haproxy: {type: http, address: "127.0.0.1:8404", path: /healthz, dependency: local}
   tcp: {type: tcp, interval: 500ms, timeout: 400ms, fall: 2, rise: 2}
 services:
   - name: atm

@@ -185,8 +185,8 @@ func TestServiceReturnsAfterNightlyBatch(t *testing.T) {
 // The check of pos includes the backend of counter, whose servers die in both sites. Then the proxies that keep the route fail in turn.
 func TestLastRouteLeavesDeadProxy(t *testing.T) {
 	const checks = "checks:\n  terminals: $3\n" +
-		"  counters: {type: haproxy, socket: /run/haproxy-rhid.sock, backend: counter, watch_servers: true}\n"
-	l := startEditedPOSLab(t, `(?s)\n(services:.*)(check: )(\{type: haproxy[^}]*backend: pos,[^}]*\})`,
+		"  counters: {type: haproxy, socket: /run/haproxy-rhid.sock, backend: counter}\n"
+	l := startEditedPOSLab(t, `(?s)\n(services:.*)(check: )(\{type: haproxy[^}]*backend: pos\})`,
 		"\n"+checks+"${1}${2}{all: [terminals, counters]}")
 	for _, machine := range []string{"srv-bj", "srv-sh"} {
 		l.Node(machine).Must("nft", "add table ip fault; add chain ip fault in { type filter hook input priority 0; }; "+

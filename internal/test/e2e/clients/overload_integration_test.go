@@ -24,8 +24,8 @@ const (
 	smallMaxconn   = 40 // of one frontend
 	overloadLength = 20 * time.Second
 
-	initCheck   = `{type: tcp, address: "self:443", watch_backlog: true}`
-	socketCheck = "{type: haproxy, socket: /run/haproxy.sock, backend: servers, frontend: first, min_servers: 1, watch_maxconn: true}"
+	initCheck   = `{type: tcp, address: "self:443"}`
+	socketCheck = "{type: haproxy, socket: /run/haproxy.sock, backend: servers, frontend: first, min_servers: 1}"
 )
 
 // overload is a proxy with a limit, and the load that exceeds it.
@@ -97,7 +97,7 @@ func TestLimitForEachSourceRaisesNoAlarm(t *testing.T) {
 
 // limitedCheck is a check that only connects, for a server with a stated limit.
 func limitedCheck(port, limit int) string {
-	return fmt.Sprintf(`{type: tcp, address: "self:%d", watch_backlog: true, connection_limit: %d}`, port, limit)
+	return fmt.Sprintf(`{type: tcp, address: "self:%d", connection_limit: %d}`, port, limit)
 }
 
 func isProxyFull(a control.Alarm) bool { return a.Code == control.AlarmProxyFull }

@@ -130,7 +130,7 @@ func (p *pair) configure() {
 		p.t.Fatalf("rhid init wrote no service web:\n%s", before)
 	}
 	if p.noStandbyProbes {
-		before = strings.Replace(before, "standby_probes: true", "standby_probes: false", 1)
+		before = replaceOnce(p.t, before, "cluster: {", "cluster: {standby_probes: false, ")
 	}
 	config := before + service
 	for _, key := range keys {

@@ -45,7 +45,7 @@ func TestNginxStopsGracefully(t *testing.T) {
 		"--vip 10.255.0.10 --port 443")
 	p.lb1.Run(`cd /root; sed -i -E 's|^    check: .*|    check: {all: [port, nginx]}|' rhid.yaml
 		printf 'checks:\n  port: {type: tcp, address: "self:443"}\n' >>rhid.yaml
-		printf '  nginx: {type: process, pid_file: /run/nginx.pid, name: nginx, watch_exit: true}\n' >>rhid.yaml`)
+		printf '  nginx: {type: process, pid_file: /run/nginx.pid, name: nginx}\n' >>rhid.yaml`)
 	p.rollOut()
 	p.lb1.Run("rhid failback --wait 1m")
 	p.closeListeners("systemctl stop --no-block nginx")

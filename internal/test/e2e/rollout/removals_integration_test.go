@@ -15,11 +15,11 @@ func TestRolloutOfProtectedRemovals(t *testing.T) {
 	f.runSecondDay(f.protectRemovals)
 }
 
-// protectRemovals applies an old file, which lacks a service and the key, in each way that there is.
+// protectRemovals applies an old file, which lacks a service and turns the protection off, in each way that there is.
 func (f *fleet) protectRemovals() {
 	const pos = "  - {name: pos, vips: [10.255.0.20/32], ports: [8080], order: [lb-1, lb-2], check: {type: interface, device: lo}}\n"
 	old := f.config
-	protected := f.edit("allow: [10.255.0.10/32]", "confirm_removals: true\nallow: [10.255.0.0/24]",
+	protected := f.edit("allow: [10.255.0.10/32]", "allow: [10.255.0.0/24]", "confirm_removals: false\n", "",
 		"\n# For Prometheus", pos+"\n# For Prometheus")
 	f.configureRouter(protected)
 	f.succeed(protected, "")

@@ -173,7 +173,7 @@ func (f *fleet) harm() {
 		h.Run("touch /etc/ready")
 	}
 	f.underLoad(func() {
-		f.fail(f.edit(`{type: tcp, address: "self:8080", watch_backlog: true}`, "{type: file, path: /etc/ready}"), "rhid.yaml",
+		f.fail(f.edit(`{type: tcp, address: "self:8080"}`, "{type: file, path: /etc/ready}"), "rhid.yaml",
 			"lb-3: reloaded and verified", "node lb-4: service web fails", "every node is back")
 		f.fail(f.edit("asn: 65000", "asn: 65001"), "rhid.yaml --wait 6s", "node lb-2: there is no session", "every node is back")
 	})
@@ -183,7 +183,7 @@ func (f *fleet) harm() {
 func (f *fleet) editInPlace() {
 	f.op.Run("rm /etc/ready")
 	f.hosts[3].Run("touch /etc/ready")
-	edited := f.edit(`{type: tcp, address: "self:8080", watch_backlog: true}`, "{type: file, path: /etc/ready}")
+	edited := f.edit(`{type: tcp, address: "self:8080"}`, "{type: file, path: /etc/ready}")
 	testfile.Write(f.t, f.op.File("/etc/rhid/rhid.yaml"), edited, 0o640)
 	f.fail(f.config, "", "node lb-1: service web fails", "every node is back")
 	if kept := f.op.Run("cat /var/lib/rhid-rollout/archive/rejected/etc/rhid/rhid.yaml"); kept != strings.TrimSpace(edited) {
