@@ -20,7 +20,8 @@ services:
 `
 
 func reloadUnderShippedUnit(t *testing.T, deb string) {
-	h := hostlab.StartHosts(t, deb, oneNodeConf, 1)[0]
+	const unprotected = oneNodeConf + "confirm_removals: false\n" // Each reload replaces the VIP, and systemd cannot confirm that.
+	h := hostlab.StartHosts(t, deb, unprotected, 1)[0]
 	reloads := func(conf string) {
 		t.Helper()
 		testfile.Write(t, h.File("/etc/rhid/rhid.yaml"), conf+"no_such_key: 1\n", 0o644)
@@ -32,9 +33,9 @@ func reloadUnderShippedUnit(t *testing.T, deb string) {
 		h.Until("the new VIP is announced", func() bool { return strings.Contains(h.Ask("ip route"), "10.255.0.2 ") })
 	}
 	h.Run("systemctl start rhid")
-	reloads(oneNodeConf)
+	reloads(unprotected)
 
-	conf := oneNodeConf + "control: {socket: /run/rhid/control.sock}\n"
+	conf := unprotected + "control: {socket: /run/rhid/control.sock}\n"
 	testfile.Write(t, h.File("/etc/rhid/rhid.yaml"), conf, 0o644)
 	h.Run("systemctl restart rhid")
 	testfile.Write(t, h.File("/etc/rhid/rhid.yaml"), strings.Replace(conf, "10.255.0.1/", "10.255.0.3/", 1), 0o644)

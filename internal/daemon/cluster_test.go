@@ -144,6 +144,22 @@ func (f *fleet) awaitNodeEvents(node, of string, want ...string) {
 	})
 }
 
+// These are the MEDs of rank 0, and of the worst rank among three nodes.
+const bestMED, worstMED = 100, 400
+
+// awaitKeptRoute waits until the only route is the one that a node keeps although the service is down.
+func (f *fleet) awaitKeptRoute(node string) {
+	f.t.Helper()
+	f.eventually(node+" keeps the last route", func() error { return f.hasOnlyRoute(node, worstMED) })
+}
+
+func (f *fleet) hasOnlyRoute(node string, med int) error {
+	if paths := f.router.Paths(); len(paths) != 1 || paths[0].From != node || int(paths[0].MED) != med {
+		return fmt.Errorf("got %+v", paths)
+	}
+	return nil
+}
+
 // The service follows the order a1, a2, b1 through a crash, a stop and a restart, and b1 records each as an event.
 func TestTakeover(t *testing.T) {
 	srv := listen(t, "")
@@ -167,9 +183,9 @@ func TestTakeover(t *testing.T) {
 	f.awaitNodeEvents("b1", "a2", "alive", "left")
 	f.stays(time.Second, "a1")
 	srv.Close() //nolint:errcheck,gosec // a test server
-	f.holders()
+	f.awaitKeptRoute("a1")
 	listen(t, srv.Addr().String())
-	f.holders("a1")
+	f.eventually("a1 has its best route again", func() error { return f.hasOnlyRoute("a1", bestMED) })
 }
 
 // Two nodes announce at different ranks, and the second keeps serving when the first dies.

@@ -271,7 +271,9 @@ func TestReload(t *testing.T) {
 	// A withdrawn VIP stays withdrawn, a removed one is withdrawn, a new one is announced, and the session stays up.
 	third := "10.255.0.30/32"
 	r.write(svc("down", vipB, dead), svc("c", third, b.Addr().String()))
-	r.daemon.signal(syscall.SIGHUP)
+	if err := reloadVia(t.Context(), r.client); err != nil {
+		t.Fatal(err)
+	}
 	r.routes(third)
 	r.exportable(vipB, third)
 	r.routes(third)
@@ -304,7 +306,7 @@ func TestReloadNeedsRestart(t *testing.T) {
 		"asn: 65010": "asn: 65011", "port: -1": "port: 1790", "/s}": "/t}",
 		"nodes:": "bmp: {listen: \"127.0.0.1:11019\"}\nnodes:",
 	} {
-		text := strings.Replace(strings.Replace(string(b), old, now, 1), vipA, vipB, 1)
+		text := strings.Replace(strings.Replace(string(b), old, now, 1), vipA, vipA+", "+vipB, 1)
 		put(t, r.file(), text)
 		err := reloadVia(t.Context(), r.client)
 		if control.CodeOf(err) != control.CodeNeedsRestart || !strings.HasSuffix(err.Error(), "restart the daemon") {
@@ -314,8 +316,9 @@ func TestReloadNeedsRestart(t *testing.T) {
 	r.routes(vipA)
 }
 
+// reloadVia reloads the file, and confirms its removals.
 func reloadVia(ctx context.Context, client *controlhttp.Client) error {
-	_, err := client.ReloadWith(ctx, control.ReloadRequest{})
+	_, err := client.ReloadWith(ctx, control.ReloadRequest{Yes: true})
 	return err
 }
 

@@ -28,6 +28,7 @@ func TestFullDisk(t *testing.T) {
 	srv := listen(t, "")
 	addr := srv.Addr().String()
 	f := newFleet(t, sharing(addr), "a1", "a2", "b1")
+	f.edit("check: echo,", "check: echo, all_down: withdraw,") // The test measures how long a withdrawal takes.
 	dir := filepath.Join(f.dir, "a1")
 	if err := os.Mkdir(dir, 0o750); err != nil {
 		t.Fatal(err)

@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"log/slog"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -48,5 +49,21 @@ func TestCrashTakesBackARecentLastGoodCopy(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+// Release 0.10.0 left a key out of its copy if the key was off, even if the file stated that.
+func TestLastGoodCopyOfTheReleaseKeepsItsMeaning(t *testing.T) {
+	saved := LastGood{Node: "a1", Text: `nodes: [{name: a1, address: 10.0.1.2}]
+services: [{name: web, vips: [10.255.0.1/32], via: [kernel], all_down: withdraw, check: {type: haproxy, socket: /run/h, backend: web}}]
+`}
+	cfg, err := saved.Load()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, key := range []string{"watch_exit", "watch_servers", "watch_maxconn", "confirm_removals", "standby_probes", "track_gateways"} {
+		if !strings.Contains(config.Text(cfg), key+": false") {
+			t.Errorf("%s is on", key)
+		}
 	}
 }

@@ -44,7 +44,7 @@ func TestSenderDies(t *testing.T) {
 		mu.Lock()
 		defer mu.Unlock()
 		for _, a := range m.Alerts {
-			if a.Name == "no-holder" || err != nil {
+			if a.Name == "all-down" || err != nil {
 				got = append(got, fmt.Sprintf("%s: %s %v", a.ID, a.State, err))
 				from = append(from, m.Sender)
 				if len(from) == 1 {
@@ -73,7 +73,7 @@ func TestSenderDies(t *testing.T) {
 			return nil
 		})
 	}
-	begins := "no-holder s: begins <nil>"
+	begins := "all-down s: begins <nil>"
 	awaitAlerts(begins, begins)
 	began := time.Now()
 	mu.Lock()
@@ -90,5 +90,5 @@ func TestSenderDies(t *testing.T) {
 	t.Logf("%s has it on disk after %s", last, time.Since(began).Round(time.Millisecond))
 	f.nodes[sender].kill()
 	listen(t, srv.Addr().String())
-	awaitAlerts(begins, begins, "no-holder s: ends <nil>")
+	awaitAlerts(begins, begins, "all-down s: ends <nil>")
 }

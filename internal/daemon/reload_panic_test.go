@@ -93,7 +93,7 @@ func TestPanicInReloadKeepsConfigurationAndRoutes(t *testing.T) {
 	stages := []string{"reading", "forecast", "backends", "engine, at its beginning", "engine, between two services", "engine, at its end"}
 	for _, stage := range stages {
 		faults.stage.Store(stage)
-		if _, err := r.client.ReloadWith(t.Context(), control.ReloadRequest{}); err == nil || !strings.Contains(err.Error(), "internal error") {
+		if err := reloadVia(t.Context(), r.client); err == nil || !strings.Contains(err.Error(), "internal error") {
 			t.Fatalf("a panic in %s: the reload returned %v", stage, err)
 		}
 		r.exportable(vipKept, vipRemoved)
@@ -111,7 +111,7 @@ func TestPanicInReloadKeepsConfigurationAndRoutes(t *testing.T) {
 			t.Fatalf("a panic in %s withdrew a route: %+v, %v", stage, events, err)
 		}
 	}
-	if _, err := r.client.ReloadWith(t.Context(), control.ReloadRequest{}); err != nil {
+	if err := reloadVia(t.Context(), r.client); err != nil {
 		t.Fatal(err)
 	}
 	r.routes(vipKept, vipAdded)

@@ -11,19 +11,17 @@ import (
 	"rhid/internal/api/control"
 )
 
-func (r *rig) protect() { r.edit("vip: {bind: never}", "vip: {bind: never}\nconfirm_removals: true") }
-
 func TestProtectedRemovalNeedsYes(t *testing.T) {
 	r := newRig(t)
 	a := svc("a", vipA, listen(t, "").Addr().String())
 	b := svc("b", vipB, listen(t, "").Addr().String())
 	r.write(a, b)
-	r.protect()
 	r.start()
 	r.routes(vipA, vipB)
 	running := r.status().Config
 
-	r.write(a) // an old file, which also lacks the key
+	r.write(a)
+	r.edit("vip: {bind: never}", "vip: {bind: never}\nconfirm_removals: false")
 	preview, err := r.client.Preview(t.Context(), "")
 	want := []string{"service b", "VIP " + vipB + " of b", "the protection of confirm_removals"}
 	if diff := cmp.Diff(want, preview.Removals); diff != "" || err != nil {
@@ -60,13 +58,11 @@ func TestProtectionLetsAProvisionalReloadBeUndone(t *testing.T) {
 	reload := func(within time.Duration, services ...string) {
 		t.Helper()
 		r.write(services...)
-		r.protect()
 		if _, err := r.client.ReloadWith(t.Context(), control.ReloadRequest{ConfirmWithin: within}); err != nil {
 			t.Fatal(err)
 		}
 	}
 	r.write(a)
-	r.protect()
 	r.start()
 	r.routes(vipA)
 	first := r.status().Config.Digest
@@ -86,7 +82,6 @@ func TestAdviceToRestartNamesTheRemovals(t *testing.T) {
 	a := svc("a", vipA, listen(t, "").Addr().String())
 	b := svc("b", vipB, listen(t, "").Addr().String())
 	r.write(a, b)
-	r.protect()
 	r.start()
 	r.routes(vipA, vipB)
 	r.write(a)

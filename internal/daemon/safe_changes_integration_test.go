@@ -103,7 +103,7 @@ func TestLastNodeRefusesFailingReload(t *testing.T) {
 	} {
 		put(t, f.config("a1"), strings.NewReplacer(edits...).Replace(string(good)))
 		f.wantOutput("a1", "reload --dry-run", 1, "last node able to serve")
-		f.wantOutput("a1", "reload", 1, "last node able to serve", "--force")
+		f.wantOutput("a1", "reload --yes", 1, "last node able to serve", "--force")
 	}
 	f.wantOutput("a1", "reload --force --wait 1m", 1, "is in force", "service s fails on this node")
 	f.holders()
@@ -121,7 +121,7 @@ func TestUnconfirmedReloadRollsBack(t *testing.T) {
 	f.wantOutput("a1", "reload --confirm 0s", 2, "must be positive")
 	f.edit(vipA, vipB)
 	f.wantOutput("a1", "config diff", 0, "services.s.vips: ["+vipA+"] -> ["+vipB+"]")
-	f.wantOutput("a1", "reload --confirm 1h", 0, "rolls back at")
+	f.wantOutput("a1", "reload --yes --confirm 1h", 0, "rolls back at")
 	f.routes(vipB)
 	f.wantOutput("a1", "reload", 0, "rolls back at")
 	f.wantOutput("a1", "reload --confirm 10ms", 0, "rolls back at")
@@ -131,7 +131,7 @@ func TestUnconfirmedReloadRollsBack(t *testing.T) {
 
 	retired := listen(t, "")
 	f.edit(server, retired.Addr().String())
-	f.wantOutput("a1", "reload --confirm 1h", 0, "rolls back at")
+	f.wantOutput("a1", "reload --yes --confirm 1h", 0, "rolls back at")
 	if left := time.Until(f.status().Config.RollbackAt); left < 50*time.Minute || left > time.Hour {
 		t.Errorf("status has the rollback in %v, want in an hour", left)
 	}
@@ -159,13 +159,13 @@ func TestStartFromLastGood(t *testing.T) {
 	f.restartBinary(binary, flags...)
 	good := f.status().Config.Digest
 	f.edit(vipA, vipB)
-	f.wantOutput("a1", "reload --confirm 1h", 0, "rolls back at")
+	f.wantOutput("a1", "reload --yes --confirm 1h", 0, "rolls back at")
 	f.restartBinary(binary, flags...)
 	f.waitConfigAlarm("never confirmed")
 	if got := f.status().Config.Digest; got != good {
 		t.Errorf("digest %s, want %s", got, good)
 	}
-	f.wantOutput("a1", "reload", 0, "is in force")
+	f.wantOutput("a1", "reload --yes", 0, "is in force")
 
 	f.edit("vips:", "vipz:")
 	f.restartBinary(binary, flags...)

@@ -96,7 +96,7 @@ func TestConfigurationFindings(t *testing.T) {
 	cfg.Written.Warnings = nil
 	d := control.Diagnosis{Findings: Configuration(cfg, "a", "rhid.yaml")}
 	Conclude(&d)
-	want := []string{"warning no-failover a", "info unprotected a", "info recovery-time a", "info recovery-time a"}
+	want := []string{"warning no-failover a", "info recovery-time a", "info recovery-time a"}
 	if diff := cmp.Diff(want, summary(d.Findings)); diff != "" || !d.OK {
 		t.Errorf("OK is %v\n%s%+v", d.OK, diff, d.Findings)
 	}

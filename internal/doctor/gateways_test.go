@@ -23,7 +23,7 @@ func TestJudgeGateways(t *testing.T) {
 		isTracked bool
 		want      string // a part of the only finding, or empty for none
 	}{
-		{"multipath", []hostnet.NextHop{router(first), router(second)}, routed, false, "after adding track_gateways"},
+		{"multipath", []hostnet.NextHop{router(first), router(second)}, routed, false, "after removing track_gateways"},
 		{"tracked multipath", []hostnet.NextHop{router(first), router(second)}, routed, true, ""},
 		{"a next hop without a session", []hostnet.NextHop{router(first), vrrp}, routed, true, "would keep 10.1.1.254"},
 		{"one of two uplinks", []hostnet.NextHop{router(first)}, routed, true, "nexthop via 10.1.2.2"},

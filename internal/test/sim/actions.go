@@ -159,6 +159,12 @@ func (s *Script) act(verb string, a *action) {
 		text, err := s.setup.configuration()
 		a.check(err)
 		each(w.Hosts, func(h *Host) { a.check(w.Reload(h, text)) })
+	case "former-defaults":
+		former := s.setup
+		former.Defaults = false
+		text, err := former.configuration()
+		a.check(err)
+		each(a.hosts(), func(h *Host) { a.check(w.Reload(h, text)) })
 	case "crash-unnoticed", "foreign-route", "pause", "freeze-host", "silence-link", "silence-line", "silence-uplink", "stall-router",
 		"reload-wrong-check":
 		s.actOnEngines(verb, a)

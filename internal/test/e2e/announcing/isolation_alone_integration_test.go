@@ -303,7 +303,7 @@ func (s *iso) reload(monsters bool, happened func()) {
 	load := func(monsters bool) {
 		since := s.lastEvent()
 		s.configure(isoConfig(monsters))
-		s.lb.SignalAll("rhid", 1) // SIGHUP
+		s.lb.Rhid("reload", "--yes")
 		s.waitEvent(since, "daemon", "reloaded", siteUp)
 	}
 	lab.Measure(s.t, func() []string {

@@ -75,7 +75,7 @@ func (n *network) reload(edits ...string) {
 	n.t.Helper()
 	n.editConfig(edits...)
 	for node := range nodeAddresses {
-		n.Node(node).Rhid("reload")
+		n.Node(node).Rhid("reload", "--yes")
 	}
 }
 

@@ -105,7 +105,7 @@ func TestResolversLeaveServerWithoutDNSSection(t *testing.T) {
 	n.pinNS2()
 	withoutDNS, _, _ := strings.Cut(n.config, "  # Between the sites")
 	n.Node("sh1").WriteFile(configFile, withoutDNS)
-	n.Node("sh1").Rhid("reload")
+	n.Node("sh1").Rhid("reload", "--yes")
 	n.Node("srv-sh").RefuseTCP(webPort)
 	n.waitStatus("bj1", "explain name:ebank", "web: pool-down")
 	n.waitSteadyAnswers("ns2 is retired", expected{"ebank": allBeijing})

@@ -1,6 +1,7 @@
 package hosts
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -91,7 +92,8 @@ func (f features) config() string {
     failback: {delay: 1s` + f.text(withShift, ", ramp: 10s") + "}\n" +
 		f.text(withKeep, "    keep_connections: true\n") +
 		f.text(withOSPF, "    via: [kernel]\n")
-	return "cluster: {name: hosts, key_file: /tmp/gossip.key" + f.text(withStandbyProbes, ", standby_probes: true") + "}\n" +
+	standbyProbes := cmp.Or(f.text(withStandbyProbes, ", standby_probes: true"), ", standby_probes: false")
+	return "cluster: {name: hosts, key_file: /tmp/gossip.key" + standbyProbes + "}\n" +
 		f.text(withOSPF, "kernel: {readback: {from: [frr]}, next_hop: tier, tier_devices: [tier0, tier1, tier2]}\n") +
 		f.text(withBindAlways, "vip: {bind: always}\n") +
 		f.text(withBindNever, "vip: {bind: never}\n") +

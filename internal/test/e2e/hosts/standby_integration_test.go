@@ -160,9 +160,9 @@ func TestStandbyProbesLeaveTheHostAlone(t *testing.T) {
 	p.lb2.StopRhid(p.daemons["lb2"], patience)
 	wantClean("after a stop")
 	restart()
-	p.editConfig("standby_probes: true, ", "")
+	p.editConfig("standby_probes: true", "standby_probes: false")
 	p.lb2.Rhid("reload")
-	wantClean("after the setting is removed")
+	wantClean("after they are turned off")
 	p.waitReadiness(control.StandbyUntested, "off")
 }
 

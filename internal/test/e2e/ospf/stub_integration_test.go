@@ -23,7 +23,7 @@ func TestStubAreaIsNamed(t *testing.T) {
 			s.Node("lb1").Serve(":9100")
 			s.Node("lb2").Serve(":9100")
 			text, _, _ := strings.Cut(s.config(), "  - name: pos\n")
-			s.startAll("/tmp/stub.yaml", strings.Replace(text, "kernel: {", "kernel: {readback: {from: ["+daemon+"]}, ", 1), "lb1", "lb2")
+			s.startAll("/tmp/stub.yaml", text, "lb1", "lb2") // The file names no routing daemon, so rhid has to find it.
 			for _, process := range processes {
 				s.WaitFor("the alarm for "+process, ospfUp, func() bool {
 					return slices.ContainsFunc(s.MustStatus(s.Node("lb1")).Alarms, func(a control.Alarm) bool {

@@ -119,7 +119,7 @@ func (f ansibleFleet) limitChange() {
 
 func (f ansibleFleet) protectRemovals() {
 	const spare = "  - {name: spare, vips: [10.254.0.20/32], ports: [8080], order: [lb-1, lb-2], check: {type: interface, device: lo}}\n"
-	f.config = regexp.MustCompile(`(?m)^confirm_removals:.*$`).ReplaceAllString(f.config, "") + "confirm_removals: true\n"
+	f.config = regexp.MustCompile(`(?m)^confirm_removals:.*$`).ReplaceAllString(f.config, "")
 	f.configureRouter(f.edit("allow: [", "allow: [10.254.0.20/32, ", "\nservices:\n", "\nservices:\n"+spare))
 	f.play("")
 	f.awaitRest()

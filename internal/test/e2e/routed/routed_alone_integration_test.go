@@ -51,16 +51,16 @@ services:
 `
 
 func TestTrackedGateways(t *testing.T) {
-	n := start(t, "")
-	if text := n.doctor("a1"); !strings.Contains(text, "dead-next-hop on a1") || !strings.Contains(text, "track_gateways: true") {
-		t.Errorf("without the key, doctor says:\n%s", text)
+	n := start(t, ", track_gateways: false")
+	if text := n.doctor("a1"); !strings.Contains(text, "dead-next-hop on a1") || !strings.Contains(text, "track_gateways: false") {
+		t.Errorf("with the key off, doctor says:\n%s", text)
 	}
 	for _, host := range n.Hosts {
-		host.WriteFile(configFile, fmt.Sprintf(configText, ", track_gateways: true"))
+		host.WriteFile(configFile, fmt.Sprintf(configText, ""))
 		host.Rhid("reload")
 	}
 	if text := n.doctor("a1"); strings.Contains(text, "dead-next-hop") {
-		t.Errorf("with the key, doctor says:\n%s", text)
+		t.Errorf("by default, doctor says:\n%s", text)
 	}
 
 	for _, f := range []fault{n.pulledCable(), n.stoppedRouter(), n.routerWithoutPower()} {

@@ -98,7 +98,7 @@ func withoutA1(config string) string {
 func (d *dc) reloadWith(host, config string) {
 	d.t.Helper()
 	d.Node(host).WriteFile(dcConfig, config)
-	d.Node(host).Rhid("reload")
+	d.Node(host).Rhid("reload", "--yes")
 }
 
 // rollOut reloads one host after another, and watches the cluster in each mixed state.

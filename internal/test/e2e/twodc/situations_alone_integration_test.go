@@ -47,7 +47,8 @@ func TestSituations(t *testing.T) {
 		}},
 	}
 	play(t, scenario{"Six", func(d *dc) {
-		d.up(settings{failback: "failback: {mode: auto, delay: 1s}", more: "web: {listen: \"" + pageAt + "\"}\n"})
+		const withdraws = "\n    all_down: withdraw" // The recorded total outage is one without a route.
+		d.up(settings{failback: "failback: {mode: auto, delay: 1s}" + withdraws, more: "web: {listen: \"" + pageAt + "\"}\n"})
 		b, leave := d.browse("b1")
 		defer leave()
 		for _, s := range situations {

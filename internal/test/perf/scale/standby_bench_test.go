@@ -21,7 +21,7 @@ func TestCostOfStandbyProbes(t *testing.T) {
 	t.Run("idle", func(t *testing.T) {
 		without := clusterSpec{nodes: nodeCount, services: typicalServices, ownChecks: typicalServices, tcpChecks: true}
 		with := without
-		with.options = []string{"standby_probes: true"}
+		without.options = []string{"standby_probes: false"}
 		clusters := comparedClusters{startWithPort(t, binary, without), startWithPort(t, binary, with)}
 		clusters[1].awaitReadyStandbys()
 		clusters[0].warmUp()
