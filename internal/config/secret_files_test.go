@@ -37,7 +37,7 @@ func referenceWithSecrets(t *testing.T, encode func(string) string) (text []byte
 	secrets = map[string]string{}
 	setting := regexp.MustCompile(`^([ -]*)(\w+): `)
 	for line := range strings.Lines(string(reference)) {
-		if match := setting.FindStringSubmatch(line); match != nil && secretPath(match[2], "x") != "" {
+		if match := setting.FindStringSubmatch(line); len(match) > 2 && secretPath(match[2], "x") != "" {
 			name := fmt.Sprintf("%s.%d.txt", match[2], len(secrets))
 			path := filepath.Join(dir, name)
 			secrets[path] = fmt.Sprintf("hunter-%d-x", len(secrets))

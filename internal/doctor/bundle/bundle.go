@@ -43,9 +43,9 @@ func New(w io.Writer, secrets []string) *Archive {
 	for _, secret := range secrets {
 		if len(secret) >= shortestSecret {
 			quoted := fmt.Sprintf("%q", secret)
-			forms = append(forms, secret, quoted[1:len(quoted)-1], url.QueryEscape(secret), base64.RawStdEncoding.EncodeToString([]byte(secret)))
-			// JSON and the journal replace each byte that is not UTF-8, as those of a password in GBK.
-			forms = append(forms, string([]rune(secret)))
+			asUTF8 := string([]rune(secret)) // JSON and the journal replace each invalid byte, as those of a password in GBK
+			forms = append(forms, secret, asUTF8, quoted[1:len(quoted)-1], url.QueryEscape(secret),
+				base64.RawStdEncoding.EncodeToString([]byte(secret)))
 		}
 	}
 	slices.SortFunc(forms, func(a, b string) int { return cmp.Or(len(b)-len(a), strings.Compare(a, b)) })

@@ -1,9 +1,10 @@
 package state
 
 import (
+	"crypto/rand"
+	"encoding/binary"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -30,7 +31,9 @@ func ReplaceFile(path string, content []byte, mode os.FileMode, owner *Owner) er
 
 // ReplaceFileIn is ReplaceFile for a name within a root, which no symbolic link can lead out of.
 func ReplaceFileIn(root *os.Root, name string, content []byte, mode os.FileMode, owner *Owner) error {
-	number := strconv.FormatUint(rand.Uint64(), 10) //nolint:gosec // O_EXCL makes a guessed name harmless
+	var random [8]byte
+	rand.Read(random[:])
+	number := strconv.FormatUint(binary.BigEndian.Uint64(random[:]), 10)
 	temporary := filepath.Join(filepath.Dir(name), tempPrefix(name)+number)
 	f, err := root.OpenFile(temporary, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
