@@ -111,7 +111,7 @@ func (s *Service) Status() status.Downtime {
 // routes is what the live nodes say about their routes and clients.
 type routes struct {
 	allAreUnhealthy bool // No node that clients may reach passes its health checks.
-	losesClients    bool // A node with a route has no room to track new connections, or they fail behind its proxy.
+	losesClients    bool // Clients fail behind the proxy of a node that has a route.
 	isDisturbed     bool // Some node reports trouble, which may be an outage.
 }
 
@@ -134,7 +134,7 @@ func surveyRoutes(v *view.Service, in *Facts) (r routes) {
 func (r *routes) note(state *cluster.ServiceState) {
 	r.isDisturbed = r.isDisturbed || state.IsDisturbed()
 	_, failsBehindProxy := state.FailsBehindProxy()
-	r.losesClients = r.losesClients || (state.IsExported() && (state.ConntrackFull || failsBehindProxy))
+	r.losesClients = r.losesClients || (state.IsExported() && failsBehindProxy)
 }
 
 // reachesOnlyLiveNodes reports whether this node's path probes are answered, and not by a node whose health is unknown.
