@@ -212,6 +212,7 @@ func TestRefusedFiles(t *testing.T) {
 		{Keepalived, vrrp("") + "}", "a.conf:5: } closes no block"},
 		{Keepalived, vrrp(`notify "/bin/x`), "a.conf:2: a quote is not closed"},
 		{Keepalived, vrrp("notify “/bin/x”"), "a.conf:2: notify: U+201C '“' is a typographic quote"},
+		{Keepalived, vrrp("\x1b[32mpriority 150\x1b[0m"), "a.conf:2: a terminal's colour codes"},
 		{Keepalived, vrrp("notify /bin/\xb1\xb1"), "a.conf:2: notify: the text is not UTF-8"},
 		{Keepalived, "include a.conf", "a.conf:1: includes are nested deeper than 8 levels"},
 		{Keepalived, "include none.conf", "a.conf:1: include: open none.conf: no such file"},

@@ -69,6 +69,8 @@ func (s *source) lines(path string) ([]line, error) {
 		code := strings.TrimFunc(text, isBlank)
 		switch {
 		case code == "" || strings.ContainsAny(code[:1], "#!;"): // an empty line or a comment
+		case strings.Contains(code, "\x1b"):
+			return nil, at.errorf("a terminal's colour codes; import the file itself, and not a copy of the screen")
 		case conflictMarker.MatchString(code):
 			return nil, at.errorf("a merge conflict marker; resolve the conflict first")
 		case templateMarker.MatchString(code):
