@@ -123,7 +123,7 @@ linters:
           files: ["${config-path}/internal/failover/downtime/**"]
           list-mode: lax
           allow: [rhid/internal/failover/delivery, rhid/internal/failover/flowloss, rhid/internal/failover/observed,
-            rhid/internal/failover/status, rhid/internal/failover/timing, rhid/internal/failover/view]
+            rhid/internal/failover/override, rhid/internal/failover/status, rhid/internal/failover/timing, rhid/internal/failover/view]
           deny:
             - {pkg: rhid/internal/failover, desc: "the account reads what was observed, so that no rule about moves can silence a page"}
         report:
