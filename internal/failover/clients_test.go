@@ -36,7 +36,7 @@ func TestClientsTimeTheOutageOfACheckThatTimesOut(t *testing.T) {
 		var got time.Time
 		for _, effects := range r.effects {
 			for _, entry := range effects.Journal {
-				if entry.Event.What == "withdraw" {
+				if entry.Event.What == "hold" { // The failed node keeps its route until a successor has one.
 					got = entry.Event.Onset
 				}
 			}

@@ -229,7 +229,7 @@ func TestFailbackWaitsOnlyBrieflyForAnEarlierNode(t *testing.T) {
 }
 
 func TestServiceReturnsWhenTheSlowStartOfItsServerEnds(t *testing.T) {
-	const service = `  - {name: atm, vips: [10.255.0.10/32], order: [self], check: {type: tcp},
+	const service = `  - {name: atm, vips: [10.255.0.10/32], order: [self], check: {type: tcp}, all_down: withdraw,
       servers: {addresses: ["10.9.0.1:80"], slow_start: 10s}}`
 	r := restingRig(t, threeNodes(service), Options{})
 	r.send(r.checksAre("", checks.Down))

@@ -33,6 +33,7 @@ func TestShiftIsSampledAndEndsWithItsTarget(t *testing.T) {
 		t.Errorf("ended %+v", ended)
 	}
 	r.send(r.checksAre("", checks.Up))
+	r.wait(r.node.Config().Stop.DrainTime + margin)
 	r.wantRoute("atm", noRoute)
 }
 
@@ -49,7 +50,7 @@ func (r *rig) startsDrill() Event {
 }
 
 func TestDrillFailsItsVictimAndIsReported(t *testing.T) {
-	r := activeRig(t, "failback: {mode: never}")
+	r := activeRig(t, "failback: {mode: never}", "all_down: withdraw")
 	r.send(r.startsDrill())
 	r.wait(time.Second)
 	r.wantCode("atm", services.CodeDrill)

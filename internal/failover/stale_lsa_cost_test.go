@@ -42,7 +42,7 @@ func TestWithdrawalIsPostponedOnlyIfRanksDiffer(t *testing.T) {
 
 // `rhid drain --wait` waits for as long as a node reports that a route is left.
 func TestPostponedWithdrawalIsCompleteAfterTheDeadInterval(t *testing.T) {
-	const service = "  - {name: atm, via: [kernel], check: web, order: [self, peer], vips: [10.255.0.10/32]}"
+	const service = "  - {name: atm, via: [kernel], check: web, order: [self, peer], vips: [10.255.0.10/32], all_down: withdraw}"
 	r := restingRig(t, "kernel: {readback: {from: [bird]}}"+threeNodes(service), Options{})
 	r.send(RoutingDaemonsObserved{{IPv4: true, IPv6: true, Reason: "bird is not running"}}, r.says("peer", "atm", activeIn(2)))
 	r.send(r.checksAre("", checks.Down))

@@ -194,6 +194,7 @@ rhid_service_holders_wanted{service="s0"} 1
 rhid_service_holders_wanted{service="s1"} 1
 rhid_service_routers{service="s0"} 2
 rhid_service_routers_accepted{service="s0"} 1
+rhid_service_standby_readiness{reason="off",service="s1",state="untested"} 1
 rhid_service_standbys{service="s0"} 0
 rhid_service_standbys{service="s1"} 0
 rhid_service_standbys_expected{service="s0"} 0

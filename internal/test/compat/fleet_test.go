@@ -49,7 +49,7 @@ func rolloutCases() []rolloutCase {
 		return regexp.MustCompile(`  - \{name: n3.*\n|n3, `).ReplaceAllString(f.config, "") + "include: [checks.yaml]\n"
 	}
 	return []rolloutCase{
-		{"remove", "", pair},
+		{"remove", "--yes", pair},
 		{"restart", "", func(f *fleet) string { return pair(f) + "journal: {max_age: 1000h}\n" }},
 		{"upgrade", "--restart", func(f *fleet) string { return pair(f) + "journal: {max_age: 1000h}\n" }},
 		{"roll-back", "", func(f *fleet) string { // of a file that was edited on n1, where its check fails

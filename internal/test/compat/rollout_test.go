@@ -68,6 +68,9 @@ func (f *fleet) replayRequests(dir string) {
 			continue
 		}
 		agent := agents[e.Node]
+		if change, ok := e.Request["change"].(map[string]any); ok && filepath.Base(dir) == "remove" {
+			change["confirmed"] = true // The release's CLI adds this for daemons that report confirm_removals, as these do by default.
+		}
 		request := f.localiseRequest(h, dir, e.Request)
 		var lost []string
 		poll(func() bool {
