@@ -51,7 +51,9 @@ func Parse(file string, data []byte, readFile func(string) ([]byte, error)) (*Co
 	return currentDefaults.parse(file, data, "", nil, readFile)
 }
 
-func (defaults defaultSet) parseAsWritten(file string, data []byte, node string, include, readFile func(string) ([]byte, error)) (*Config, error) {
+func (defaults defaultSet) parseAsWritten(
+	file string, data []byte, node string, include, readFile func(string) ([]byte, error),
+) (*Config, error) {
 	doc, err := strict.Read(file, data)
 	if err != nil {
 		return nil, err

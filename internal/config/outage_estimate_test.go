@@ -69,8 +69,8 @@ func TestRecoveryIncludesEveryPartOfTheDetection(t *testing.T) {
 	const haproxy = "type: haproxy, socket: /run/h.sock, backend: atm"
 	for check, want := range map[string][3]int64{ // a failed check, refusing servers and silent servers, in milliseconds
 		`type: tcp, address: "self:1", window: {size: 10, fail: 8}`: {9300, 0, 0},
-		haproxy + ", watch_servers: false": {4300, 10300, 16300},
-		haproxy:                            {4300, 2850, 5250},
+		haproxy + ", watch_servers: false":                          {4300, 10300, 16300},
+		haproxy:                                                     {4300, 2850, 5250},
 	} {
 		cfg := mustParse(t, strings.Replace(pairText("", "", "asn: 65000", ""), `type: tcp, address: "self:1", watch_backlog: true`, check, 1))
 		r := cfg.EstimateOutages(&cfg.Services[0], "a1", "b1")

@@ -12,7 +12,7 @@ import (
 func TestRunningDaemon(t *testing.T) {
 	c := newCluster(t, 2)
 	c.runInParallel()
-	c.vaultServer.Close() // for a failed check and an alarm
+	c.vaultServer.Close()       // for a failed check and an alarm
 	for _, n := range c.nodes { // No service uses this check, but rhid config check warns of it.
 		const risky = "checks:\n  ssh: {type: tcp, address: \"127.0.0.1:22\"}\n"
 		writeFile(t, n.Dir+"/rhid.yaml", strings.Replace(readFile(t, n.Dir+"/rhid.yaml"), "checks:\n", risky, 1))

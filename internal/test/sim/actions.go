@@ -152,19 +152,8 @@ func (s *Script) act(verb string, a *action) {
 	case "fail":
 		check := a.oneOf(append(s.setup.services(), groupCheck))
 		each(a.hosts(), func(h *Host) { w.FailCheck(h, check, a.on) })
-	case "reload":
-		a.check(w.reloadUnchanged(a.hosts()))
-	case "reorder":
-		s.setup.Order = strings.ReplaceAll(a.next(), ",", ", ")
-		text, err := s.setup.configuration()
-		a.check(err)
-		each(w.Hosts, func(h *Host) { a.check(w.Reload(h, text)) })
-	case "former-defaults":
-		former := s.setup
-		former.Defaults = false
-		text, err := former.configuration()
-		a.check(err)
-		each(a.hosts(), func(h *Host) { a.check(w.Reload(h, text)) })
+	case "reload", "reorder", "former-defaults":
+		s.reload(verb, a)
 	case "crash-unnoticed", "foreign-route", "pause", "freeze-host", "silence-link", "silence-line", "silence-uplink", "stall-router",
 		"reload-wrong-check":
 		s.actOnEngines(verb, a)
@@ -342,5 +331,26 @@ func (s *Script) actOnLAN(verb string, a *action) {
 	default:
 		site := a.oneOf(w.sites)
 		a.during(func(on bool) { w.LoseLANRoutes(site, on) })
+	}
+}
+
+// reload carries out the actions that reload the nodes' configuration.
+func (s *Script) reload(verb string, a *action) {
+	w := s.World
+	load := func(next setup, hosts []*Host) {
+		text, err := next.configuration()
+		a.check(err)
+		each(hosts, func(h *Host) { a.check(w.Reload(h, text)) })
+	}
+	switch verb {
+	case "reorder":
+		s.setup.Order = strings.ReplaceAll(a.next(), ",", ", ")
+		load(s.setup, w.Hosts)
+	case "former-defaults":
+		former := s.setup
+		former.Defaults = false
+		load(former, a.hosts())
+	default:
+		a.check(w.reloadUnchanged(a.hosts()))
 	}
 }
