@@ -69,18 +69,30 @@ func handWrittenClusters() map[string]handWrittenCluster {
 }
 
 func TestFileWithOnlyFactsEqualsThatOfInit(t *testing.T) {
-	services := map[string]struct{ flags, keys string }{
-		"haproxy": {"--port 8080 --haproxy 10.9.1.1:9000", "ports: [8080], check: " + haproxyCheck},
-		"tcp":     {"--port 8080", `ports: [8080], check: {type: tcp, address: "self:8080"}`},
-		"udp":     {"--port 514/udp", `udp_ports: [514], check: {type: udp, address: "self:514", send: "\n", silence: ok}`},
+	services := map[string]struct {
+		flags, keys string
+		safeValues  []string
+	}{
+		"haproxy": {
+			"--port 8080 --haproxy 10.9.1.1:9000", "ports: [8080], check: " + haproxyCheck,
+			[]string{"watch_servers: true", "watch_maxconn: true", "watch_exit: true"},
+		},
+		"tcp": {"--port 8080", `ports: [8080], check: {type: tcp, address: "self:8080"}`, []string{"watch_backlog: true"}},
+		"udp": {"--port 514/udp", `udp_ports: [514], check: {type: udp, address: "self:514", send: "\n", silence: ok}`, nil},
 	}
 	for name, cluster := range handWrittenClusters() {
 		for check, service := range services {
 			t.Run(name+", "+check, func(t *testing.T) {
 				_, _, files := initFiles(t, cluster.flags+" --vip 10.255.0.10 "+service.flags)
 				byHand := fmt.Sprintf("%sservices: [{name: web, vips: [10.255.0.10/32], %s, %s}]\n", cluster.file, cluster.serviceKeys, service.keys)
-				if diff := config.Diff(parseWithoutWarning(t, byHand), parseWithoutWarning(t, files["rhid.yaml"])); len(diff) > 0 {
+				resolved := parseWithoutWarning(t, byHand)
+				if diff := config.Diff(resolved, parseWithoutWarning(t, files["rhid.yaml"])); len(diff) > 0 {
 					t.Errorf("rhid init writes more than facts (by hand -> rhid init):\n%s", strings.Join(diff, "\n"))
+				}
+				for _, value := range append(service.safeValues, "all_down: keep", "standby_probes: true", "confirm_removals: true") {
+					if !strings.Contains(config.Text(resolved), value) {
+						t.Errorf("the files do not resolve to %s", value)
+					}
 				}
 			})
 		}
