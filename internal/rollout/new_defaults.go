@@ -1,6 +1,7 @@
 package rollout
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -48,3 +49,15 @@ func (r *Rollout) planNewDefaults(n *node, plan *Plan) *config.Config {
 	}
 	return former
 }
+
+// addTextForLastRelease makes Text what a command of 0.10.0 takes the node's files to mean. That command compares Text with its own
+// reading of the new file. With this release's defaults, it would refuse every rollout for turning confirm_removals off.
+func (h *hostState) addTextForLastRelease(node string) {
+	h.CurrentText = h.Text
+	if former, err := config.LoadWithFormerDefaults(h.Path, node); err == nil {
+		h.Text = config.Text(former)
+	}
+}
+
+// resolvedText returns the node's configuration as its agent reads it.
+func (h *hostState) resolvedText() string { return cmp.Or(h.CurrentText, h.Text) }

@@ -195,7 +195,7 @@ func parseRunning(previous *hostState) *config.Config {
 	if previous == nil {
 		return nil
 	}
-	cfg, err := config.ParseResolved(previous.Path, []byte(previous.Text), nil)
+	cfg, err := config.ParseResolved(previous.Path, []byte(previous.resolvedText()), nil)
 	if err != nil {
 		return nil
 	}

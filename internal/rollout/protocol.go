@@ -96,6 +96,9 @@ type hostState struct {
 	Text   string          `json:"text,omitempty"`   // the same configuration, resolved into one text
 	Status *control.Status `json:"status,omitempty"` // nil if no daemon runs
 
+	// Text has the former defaults if this field is set; see addTextForLastRelease.
+	CurrentText string `json:"current_text,omitempty"`
+
 	Fingerprints map[string]fingerprint `json:"fingerprints,omitzero"` // of the compared files that exist
 	Revisions    []Revision             `json:"revisions,omitempty"`   // oldest first
 	Data         map[string]string      `json:"data,omitempty"`        // the checksum of each data file, by its path

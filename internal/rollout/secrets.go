@@ -87,7 +87,7 @@ func (n *node) runsWithout(path string) bool {
 	if !n.host.inForce() {
 		return false
 	}
-	running, err := config.ParseResolved(n.host.Path, []byte(n.host.Text), nil)
+	running, err := config.ParseResolved(n.host.Path, []byte(n.host.resolvedText()), nil)
 	if err != nil {
 		return false
 	}
