@@ -8,6 +8,7 @@ import (
 	"rhid/internal/api/control"
 	"rhid/internal/failover/clients"
 	"rhid/internal/failover/timing"
+	"rhid/services"
 )
 
 // Each rule that acts on a fault first waits, because most faults are brief. This file adds up the durations of brief faults, so that an
@@ -184,6 +185,18 @@ func (s *Service) LANKeepsFailing(givenUp bool, own *clients.Decision) bool {
 	}
 	isBackup := s.view.Reported(s.self()).Backup
 	return keepsFailing && !isBackup && s.mayLeaveSiteFor(control.SignUnsteadyRouters)
+}
+
+// IsNeededBetweenGaps reports whether this LAN keeps failing, every candidate is heard, and the other site's announcers have given up.
+// The pauses between the gaps may then be too short for this node to wait for gossip in them.
+func (s *Service) IsNeededBetweenGaps() bool {
+	mayServe := func(peer *cluster.NodeView) bool {
+		return !s.view.Node.IsRemote(peer.Name) || peer.Service(s.view.Name).Fitness > services.Stuck
+	}
+	if !s.hasFrequentLANGaps() || s.UnreachableSince.IsZero() || s.view.HasUnheardCandidate() {
+		return false
+	}
+	return !slices.ContainsFunc(s.view.Announcers(), mayServe)
 }
 
 // announcersThatFailThisLAN returns the announcers at which the clients behind this LAN's unsteady routers are known to fail: this node, or
