@@ -39,6 +39,7 @@
 //	hold_down.go           hold-downs; brake.go and colocation.go add max_withdrawals and groups
 //	first_election.go      a node that a reload makes a candidate
 //	proxy_exit.go          a proxy that exits; proxy_servers.go and full_server.go cover the servers behind it
+//	behind_proxy.go        clients that the proxy cannot connect to a server
 //	standby_probes.go      a standby that would fail the clients
 //	spot_checks.go         the clients of ports that no service probe tests
 //	reporting.go           status, alarms and the journal

@@ -35,6 +35,8 @@ func (e *Engine) trackAlarms(s *service) {
 	s.alarms.TrackRedundancy(&s.view, &s.plan, s.health.UnderMaintenance)
 	if !s.view.Remote {
 		s.alarms.TrackFailover(&s.view, &s.plan, s.ownState().Tentative, e.drills.Failed)
+	}
+	if !s.view.Remote && !s.view.DNSOnly() { // A name's clients go to another site when one site's service fails.
 		s.trackDowntime(e.network)
 	}
 	s.alarms.RecordProbes(&s.view, alarms.Probes{Paths: s.evidence.OwnPaths, LossBegan: s.downtime.LossBegan(), Returning: s.returnsUnheard()})

@@ -170,12 +170,12 @@ func (e exposition) states(st *control.Status) {
 	}
 }
 
-// downtime exports the account of each service for which this node is a candidate. The other nodes do not probe it.
+// downtime exports the account of each service with a VIP for which this node is a candidate. The other nodes do not probe it.
 func (e exposition) downtime(snap *report.Snapshot) {
 	failed := e.counter("service_failed_seconds_total", "Time in which clients were not served, as this node has seen it.", "service")
 	keepsFailing := e.gauge("service_keeps_failing", "Brief outages have added up, and must page. Always 1.", "service")
 	for i := range snap.Services {
-		if r := &snap.Services[i]; !r.Remote && snap.Shadow == nil {
+		if r := &snap.Services[i]; !r.Remote && !r.Model.Conf.DNSOnly() && snap.Shadow == nil {
 			failed.set(r.Downtime.Total(snap.Now).Seconds(), r.Model.Name)
 			if r.Downtime.Recurs() {
 				keepsFailing.set(1, r.Model.Name)

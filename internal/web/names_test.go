@@ -42,6 +42,7 @@ func TestQueriesNameMetricsThatExist(t *testing.T) {
 	snap.Services[0].Plan.Candidates = []services.Candidate{{Node: "lb-1"}}
 	snap.Model.Config.Cluster.StandbyProbes = true
 	snap.Services[0].InDrill = true
+	snap.Services[0].Downtime.SeriesBegan = snap.Now
 	snap.Alarms = append(snap.Alarms,
 		control.Alarm{Code: control.AlarmNoStandby, Drill: true}, control.Alarm{Code: control.AlarmAllDown, Service: "s0"})
 	snap.PeerAlarms = []control.Alarm{{Code: control.AlarmNeighbourDown, Node: "lb-2"}}

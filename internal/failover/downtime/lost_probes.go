@@ -31,6 +31,7 @@ type probeLoss struct {
 	// The evidence for the service's state has shown failing clients from shownSince until shownAt.
 	shownSince, shownAt time.Time
 
+	hadRoute   bool // This node announced when the loss began.
 	isRemote   bool // No node of this site had a route when the loss began, and this node's link has worked since.
 	isShown    bool // That evidence still does.
 	isHarmless bool // Clients, or the probes of a site peer, have been served meanwhile.
@@ -61,6 +62,7 @@ func (s *Service) trackLoss(v *view.Service, in *Facts, isDue, isShown bool) {
 	if goesOn && loss.since.IsZero() {
 		noticed := min(lossTime(v), timing.LossNoticed)
 		*loss = probeLoss{since: v.Now.Add(-noticed), vip: v.VIPs()[at], isRemote: !hasRouteInSite(v, in)}
+		loss.hadRoute = !in.Service.AnnouncingSince.IsZero() && in.Service.AnnouncingSince.Before(loss.since)
 		// A brief fault of the link may be over before the link's own probes show it.
 		loss.lostLink = in.Service.AnnouncingSince.IsZero() && v.Now.Sub(s.linkFailedAt) < timing.GapMemory
 	}
@@ -68,11 +70,11 @@ func (s *Service) trackLoss(v *view.Service, in *Facts, isDue, isShown bool) {
 		return
 	}
 	if !goesOn {
-		why := "no answer from " + loss.vip.String()
+		loss.isRemote = loss.isRemote && !hasRouteInSite(v, in) // A loss that a takeover has ended was no mere gap.
 		if s.lossCounts(v) {
-			s.addOwn(v, loss.since, why)
+			s.addOwn(v, loss.since, loss.describe())
 		} else if !loss.isHarmless && !loss.isDoubtful() && loss.isShown {
-			s.addOwn(v, loss.shownSince, why)
+			s.addOwn(v, loss.shownSince, loss.describe())
 		}
 		*loss = probeLoss{}
 		s.lastLossEnded = v.Now
@@ -82,7 +84,11 @@ func (s *Service) trackLoss(v *view.Service, in *Facts, isDue, isShown bool) {
 	if clientsAreServed && !loss.isHarmless && v.Now.Sub(loss.since) < briefLimit(v) {
 		s.account.budgetBegan = v.Now
 	}
-	loss.isHarmless = loss.isHarmless || clientsAreServed || othersAreServed
+	// Once this node has lost its routers, its probes say nothing about its successor's clients. Until then, its own clients have failed.
+	if in.Disconnected && loss.hadRoute && s.lossCounts(v) {
+		s.addOwn(v, loss.since, loss.describe())
+	}
+	loss.isHarmless = loss.isHarmless || clientsAreServed || othersAreServed || in.Disconnected
 	loss.isShown = isShown
 	if !isShown {
 		return
@@ -110,6 +116,8 @@ func (s *Service) lossCounts(v *view.Service) bool {
 	isBridged := loss.isRemote && mayBeLineGap(period{loss.since, v.Now}, s.lastLossEnded)
 	return !isBridged && v.Within(loss.since, briefLimit(v))
 }
+
+func (l *probeLoss) describe() string { return "no answer from " + l.vip.String() }
 
 // isDoubtful reports whether the loss may be a fault of this standby's own link.
 func (l *probeLoss) isDoubtful() bool { return l.lostLink && !l.isShared }
@@ -139,14 +147,13 @@ func lacksGateway(in *Facts, vip netip.Prefix) bool {
 // real outage, the others may be served a moment sooner than this node's probes, so their success must last.
 func (l *probeLoss) compare(v *view.Service, in *Facts) (clientsAreServed, othersAreServed bool) {
 	peers := surveyPeers(v, in, l.vip)
-	hadRoute := !in.Service.AnnouncingSince.IsZero() && in.Service.AnnouncingSince.Before(l.since)
 	l.isShared = l.isShared || peers.lostInSite
 	l.isRemote = l.isRemote && in.Network.LinkFailedAt.IsZero()
-	l.lostLink = l.lostLink || (!in.Network.LinkFailedAt.IsZero() && !hadRoute)
+	l.lostLink = l.lostLink || (!in.Network.LinkFailedAt.IsZero() && !l.hadRoute)
 	// The clients of an announcer in another site may all be local, unless the probes are lost in that site too.
 	v.TrackSince(&l.clientsServedSince, in.ServesClients || peers.serveThisSite || (peers.serveAnySite && peers.lostElsewhere))
 	v.TrackSince(&l.peerServedSince, peers.reachVIP && !lacksGateway(in, l.vip)) // The answers to a site peer need no gateway.
-	return v.Elapsed(l.clientsServedSince, timing.LossConfirm/2), in.Disconnected || v.Elapsed(l.peerServedSince, timing.LossConfirm)
+	return v.Elapsed(l.clientsServedSince, timing.LossConfirm/2), v.Elapsed(l.peerServedSince, timing.LossConfirm)
 }
 
 // peerReports is what the live peers say about a VIP.

@@ -59,7 +59,7 @@ func (s *Service) Update(v *view.Service, in *Facts) {
 		s.account.add(period{s.updatedAt, v.Now})
 	}
 	routes := surveyRoutes(v, in)
-	isDue := !in.Service.FirstExportAt.IsZero() && !v.DrainedEverywhere()
+	isDue := !in.Service.FirstExportAt.IsZero() && !v.DrainedEverywhere() && (!routes.allAreUnhealthy || !isUnderMaintenance(v))
 	lacksRoute := isDue && routes.allAreUnhealthy
 	s.shared.collect(v, &s.account)
 	// The nodes' verdicts outlast a brief outage, whose end the probes have measured.
@@ -137,13 +137,21 @@ func (r *routes) note(state *cluster.ServiceState) {
 	r.losesClients = r.losesClients || (state.IsExported() && failsBehindProxy)
 }
 
+// isUnderMaintenance reports whether the operators have drained each live candidate, or have given it a maintenance file.
+func isUnderMaintenance(v *view.Service) bool {
+	return !slices.ContainsFunc(v.Model.Conf.Order, func(node string) bool {
+		state := v.Reported(node)
+		return state.Fitness != services.Unknown && state.Fitness != services.Drained && !state.Maintenance
+	})
+}
+
 // reachesOnlyLiveNodes reports whether this node's path probes are answered, and not by a node whose health is unknown.
 func reachesOnlyLiveNodes(v *view.Service, in *Facts) bool {
 	isUnheard := func(node string) bool {
 		peer := v.Node.Peer(node)
 		return peer != nil && peer.Liveness != cluster.Alive
 	}
-	return !v.DNSOnly() && in.Service.AllPaths(func(p *observed.Path) bool {
+	return in.Service.AllPaths(func(p *observed.Path) bool {
 		return len(p.Nodes) > 0 && !slices.ContainsFunc(p.Nodes, isUnheard)
 	})
 }

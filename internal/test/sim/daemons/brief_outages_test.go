@@ -6,12 +6,13 @@ import (
 	"time"
 
 	"rhid/internal/audit/journal"
+	"rhid/internal/failover/timing"
 )
 
 func TestReportHasEachBriefOutage(t *testing.T) {
 	const (
 		gaps   = 8
-		missed = 2 // The nodes probe at the steady rate until they have seen some gaps.
+		missed = 2 // Probes at the steady rate can miss a gap of less than a second.
 	)
 	for name, tt := range map[string]struct {
 		fault      func(*twoSites, bool)
@@ -30,7 +31,8 @@ func TestReportHasEachBriefOutage(t *testing.T) {
 				}
 				s.watch(15 * time.Second)
 				outages := s.availability("").Outages
-				isInexact := func(o journal.Period) bool { return (o.To.Sub(o.From) - tt.gap).Abs() > tt.gap/4 }
+				// The length is known to a probe interval at the steady rate, and a gap is never joined to the next.
+				isInexact := func(o journal.Period) bool { return (o.To.Sub(o.From) - tt.gap).Abs() > timing.LossConfirm }
 				if len(outages) < gaps-missed || len(outages) > gaps || slices.ContainsFunc(outages, isInexact) {
 					t.Errorf("clients have failed %d times for %v, and the report has %+v", gaps, tt.gap, outages)
 				}
