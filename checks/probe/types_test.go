@@ -22,6 +22,7 @@ func TestTypesAreDescribed(t *testing.T) {
 		reflect.TypeFor[string](): true, reflect.TypeFor[bool](): true, reflect.TypeFor[int](): true,
 		reflect.TypeFor[time.Duration](): true, reflect.TypeFor[[]string](): true, reflect.TypeFor[map[string]string](): true,
 		reflect.TypeFor[netip.Prefix](): true, reflect.TypeFor[[]netip.Addr](): true, reflect.TypeFor[checks.Percent](): true,
+		reflect.TypeFor[*bool](): true, // for a key that must be written one way or the other
 	}
 	names := map[string]bool{}
 	for _, typ := range append(Types(), host.Types()...) {
@@ -88,7 +89,7 @@ func TestNewProberRejectsInvalidSettings(t *testing.T) {
 		{&icmpOptions{Spacing: time.Microsecond}, near, "icmp check: spacing 1µs is shorter"},
 		{&tlsOptions{FailDays: 14}, port, "fail_days 14 must be below"},
 		{&httpsOptions{clientTLS: clientTLS{CAFile: "/no/such.pem"}}, port,
-			"https check: read ca_file: open /no/such.pem: no such file or directory"},
+			"https check: read ca_file: /no/such.pem cannot be read: no such file or directory"},
 		{&httpsOptions{clientTLS: clientTLS{CAFile: empty}}, port, "has no certificate in PEM form"},
 		{&httpsOptions{clientTLS: clientTLS{CertFile: empty, KeyFile: empty}}, port, "https check: load cert_file and key_file: "},
 		{&httpsOptions{clientTLS: clientTLS{KeyFile: empty}}, port, "https check: cert_file is missing"},
