@@ -78,7 +78,8 @@ func rhythm(gap, pause, until float64) func(float64) bool {
 func TestOutagesPageWithinTheBudget(t *testing.T) {
 	for _, gap := range []float64{0.5, 0.8, 1.5, 3, 6, 600} {
 		for _, pause := range []float64{0.5, 1, 2, 3} {
-			if failed := failedAtPage(2*time.Second, rhythm(gap, pause, 600)); failed < 10*time.Second || failed.Round(time.Second) > timing.DowntimeBudget {
+			failed := failedAtPage(2*time.Second, rhythm(gap, pause, 600))
+			if failed < 10*time.Second || failed.Round(time.Second) > timing.DowntimeBudget {
 				t.Errorf("gaps of %v s with pauses of %v s page after %v", gap, pause, failed)
 			}
 		}

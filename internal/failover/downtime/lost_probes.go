@@ -53,33 +53,53 @@ type probeLoss struct {
 //
 // Scripts: brief-losses-add-up, brief-losses-of-probes-move-nothing, line-keeps-going-silent.
 func (s *Service) trackLoss(v *view.Service, in *Facts, isDue, isShown bool) {
-	loss := &s.loss
-	at := slices.IndexFunc(v.VIPs(), func(vip netip.Prefix) bool { return isLost(v, in, vip) })
-	goesOn := at >= 0 && isDue
 	if !in.Network.LinkFailedAt.IsZero() {
 		s.linkFailedAt = v.Now
 	}
-	if goesOn && loss.since.IsZero() {
-		noticed := min(lossTime(v), timing.LossNoticed)
-		*loss = probeLoss{since: v.Now.Add(-noticed), vip: v.VIPs()[at], isRemote: !hasRouteInSite(v, in)}
-		loss.hadRoute = !in.Service.AnnouncingSince.IsZero() && in.Service.AnnouncingSince.Before(loss.since)
-		// A brief fault of the link may be over before the link's own probes show it.
-		loss.lostLink = in.Service.AnnouncingSince.IsZero() && v.Now.Sub(s.linkFailedAt) < timing.GapMemory
+	at := slices.IndexFunc(v.VIPs(), func(vip netip.Prefix) bool { return isLost(v, in, vip) })
+	if at < 0 || !isDue {
+		s.endLoss(v, in)
+		return
 	}
+	if s.loss.since.IsZero() {
+		s.beginLoss(v, in)
+	}
+	s.loss.vip = v.VIPs()[at] // A reload may have removed the VIP that was lost first.
+	s.examineLoss(v, in)
+	s.trackShownLoss(v, isShown)
+}
+
+func (s *Service) beginLoss(v *view.Service, in *Facts) {
+	since := v.Now.Add(-min(lossTime(v), timing.LossNoticed))
+	announced := in.Service.AnnouncingSince
+	s.loss = probeLoss{
+		since:    since,
+		hadRoute: !announced.IsZero() && announced.Before(since),
+		isRemote: !hasRouteInSite(v, in),
+		// A brief fault of the link may be over before the link's own probes show it.
+		lostLink: announced.IsZero() && v.Now.Sub(s.linkFailedAt) < timing.GapMemory,
+	}
+}
+
+// endLoss adds the present loss, if there is one and it was an outage.
+func (s *Service) endLoss(v *view.Service, in *Facts) {
+	loss := &s.loss
 	if loss.since.IsZero() {
 		return
 	}
-	if !goesOn {
-		loss.isRemote = loss.isRemote && !hasRouteInSite(v, in) // A loss that a takeover has ended was no mere gap.
-		if s.lossCounts(v) {
-			s.addOwn(v, loss.since, loss.describe())
-		} else if !loss.isHarmless && !loss.isDoubtful() && loss.isShown {
-			s.addOwn(v, loss.shownSince, loss.describe())
-		}
-		*loss = probeLoss{}
-		s.lastLossEnded = v.Now
-		return
+	loss.isRemote = loss.isRemote && !hasRouteInSite(v, in) // A loss that a takeover has ended was no mere gap.
+	if s.lossCounts(v) {
+		s.addOwn(v, loss.since, loss.describe())
+	} else if !loss.isHarmless && !loss.isDoubtful() && loss.isShown {
+		s.addOwn(v, loss.shownSince, loss.describe())
 	}
+	*loss = probeLoss{}
+	s.lastLossEnded = v.Now
+}
+
+// examineLoss looks for signs that the present loss concerns only probes.
+func (s *Service) examineLoss(v *view.Service, in *Facts) {
+	loss := &s.loss
 	clientsAreServed, othersAreServed := loss.compare(v, in)
 	if clientsAreServed && !loss.isHarmless && v.Now.Sub(loss.since) < briefLimit(v) {
 		s.account.budgetBegan = v.Now
@@ -89,11 +109,15 @@ func (s *Service) trackLoss(v *view.Service, in *Facts, isDue, isShown bool) {
 		s.addOwn(v, loss.since, loss.describe())
 	}
 	loss.isHarmless = loss.isHarmless || clientsAreServed || othersAreServed || in.Disconnected
+}
+
+// trackShownLoss adds the time that the evidence has needed to show the present loss. It needs that again at each node that a search tries.
+func (s *Service) trackShownLoss(v *view.Service, isShown bool) {
+	loss := &s.loss
 	loss.isShown = isShown
 	if !isShown {
 		return
 	}
-	// The evidence needs time to show a loss, and needs it again at each node that a search tries.
 	if unshown := (period{timing.Latest(loss.since, loss.shownAt), v.Now}); !loss.isHarmless && unshown.length() < longestDetection(v) {
 		s.account.add(unshown)
 		loss.shownSince = timing.Earliest(loss.shownSince, unshown.from)

@@ -94,19 +94,26 @@ func (j judge) judgeVIP(vip netip.Prefix) {
 	j.view.TrackSince(&verdict.unexplainedSince, unexplained)
 	verdict.silentRouter = verdict.credible && j.isBehindSilentRouter(vip)
 
-	wait := timing.LossConfirm
-	if !j.path(vip).EverAnswered && j.coldStarting() {
-		wait = timing.LSAInterval
-	} else if routeKeepsFailing && !j.sitePeerReachesItself(vip) {
-		// The losses have gone on for long enough, so act at once. The usual wait remains if an announcer among the site peers still gets its own
-		// probes back, because that announcer's client traffic may yet contradict the loss.
-		wait = 0
-	}
+	wait := j.timeToExplain(vip, routeKeepsFailing)
 	lasting := j.view.Elapsed(verdict.unexplainedSince, wait) && mayBeUnreachable && (linkKeepsFailing || !j.sitePeerReaches(vip))
 
 	verdict.contradicted = j.isContradicted(vip)
 	verdict.soleObserver = !linkKeepsFailing && (verdict.contradicted || j.isSoleObserver(vip))
 	verdict.unreachable = lasting && (verdict.unreachable || j.routesSettled())
+}
+
+// timeToExplain returns how long judgeVIP waits for something that explains a loss.
+func (j judge) timeToExplain(vip netip.Prefix, routeKeepsFailing bool) time.Duration {
+	switch {
+	case !j.path(vip).EverAnswered && j.coldStarting():
+		return timing.LSAInterval
+	case routeKeepsFailing && !j.sitePeerReachesItself(vip):
+		// The losses have gone on for long enough, so act at once. The usual wait remains if an announcer among the site peers still gets its own
+		// probes back, because that announcer's client traffic may yet contradict the loss.
+		return 0
+	default:
+		return timing.LossConfirm
+	}
 }
 
 // judgeLoss decides whether lost probes count as evidence, and whether the loss is confirmed.

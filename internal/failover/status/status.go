@@ -315,7 +315,7 @@ type Line struct {
 	Until time.Time // when its alarm ends, unless another gap comes
 }
 
-// PathFilter describes a filter that drops the path probes of a VIP, and passes its service probes. The zero value means that none is known.
+// PathFilter describes a filter that drops the path probes of a VIP, and passes its service probes. The zero value means none.
 type PathFilter struct {
 	VIP   netip.Prefix
 	Nodes []string // the nodes whose path probes it drops; sorted
