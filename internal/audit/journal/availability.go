@@ -87,7 +87,11 @@ func (s *serviceLedger) account(whole periods, c coverage) Availability {
 		wasServed := served.includes(loss.From.Add(-stateInterval))
 		return !wasServed && len(routeless.overlapping(Period{From: loss.To.Add(-routeSpreads), To: loss.To})) > 0
 	}
-	measured := union(s.failed, slices.DeleteFunc(s.certainLosses, precedesFirstRoute)).without(routeless)
+	losses := union(slices.DeleteFunc(s.certainLosses, precedesFirstRoute))
+	// A route that was kept serves again as soon as its proxy is back. The probes show that before any health check has risen.
+	isBrief := func(loss Period) bool { return loss.To.Sub(loss.From) < stateLag }
+	failed, _ := splitAtRecovery(s.failed, slices.DeleteFunc(slices.Clone(losses), isBrief))
+	measured := union(failed, losses).without(routeless)
 	reported, outdated := splitAtRecovery(union(s.found.failing), measured)
 	_, outdatedDoubts := splitAtRecovery(s.found.unknown, measured)
 	outages := union(measured, reported).within(c.observed)

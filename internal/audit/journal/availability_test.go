@@ -40,6 +40,10 @@ func TestAvailability(t *testing.T) {
 		"short loss":   {[]Record{event(11, "b", control.ProbesAnswered, "", 10)}, "[10-11] [] []"},
 		"brief outage": {[]Record{since(10, event(11, "b", control.Outage, "", 0))}, "[10-11] [] []"},
 		"only a doubt": {[]Record{since(10, event(11, "b", control.PossibleOutage, "", 0))}, "[] [10-11] []"},
+		"proxy is back": {
+			[]Record{event(12, "a", "announce", "", 10), lost, event(17, "b", control.ProbesAnswered, "", 0), route(19, "b", "announced")},
+			"[10-17] [] []",
+		},
 		"short pause": {
 			[]Record{posRecord(2, "b", "daemon", control.Started), dead, event(13, "b", control.ProbesAnswered, "", 10), alive},
 			"[10-13] [] []",
