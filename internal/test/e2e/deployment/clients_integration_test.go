@@ -14,7 +14,7 @@ import (
 
 const (
 	connectionPace = 100 * time.Millisecond
-	// outageGap is the longest time between two failures that the availability report counts as one outage.
+	// outageGap is the longest time between two failures that count as one outage.
 	outageGap = 5 * time.Second
 )
 

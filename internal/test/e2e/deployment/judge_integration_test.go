@@ -62,7 +62,7 @@ func (d *deployment) step(name string, action func()) {
 		d.reportTo(t)
 		defer d.reportTo(d.whole)
 		defer d.judge()
-		// The availability report would join this step's outage to one that has only just ended.
+		// This step's outage must not be confused with one that has only just ended.
 		time.Sleep(time.Until(d.lastOutageEnd.Add(outageGap + reportTolerance)))
 		d.logf("the step begins at %s", time.Now().Format("15:04:05.00"))
 		d.connectTerminals()

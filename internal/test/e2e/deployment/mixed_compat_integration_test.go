@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"rhid/internal/test/hostlab"
 	"rhid/internal/test/lab"
@@ -84,6 +85,9 @@ func (d *deployment) switchToShanghaiAndBack(host string) {
 
 // drillNode has the node's standbys serve the clients. The command fails if one of them misses the RTO.
 func (d *deployment) drillNode(host, node string) {
+	// A drill fails the node as a real fault does. Until the standby's route has spread, clients may fail or reach the other site.
+	d.expected.networkWait = time.Second
+	d.expected.detours["esign"] = []string{"lb-sh-2"}
 	d.foreseeFailure("node:" + node)
 	d.logf("%s", d.Must(host, "rhid drill node:"+node+" --for 5s --rto 10s --why mixed"))
 	d.Enter(host, "rhid failback --wait 2m", hostlab.AnyOutput)
