@@ -89,7 +89,7 @@ func (s *serviceLedger) account(whole periods, c coverage) Availability {
 	}
 	losses := union(slices.DeleteFunc(s.certainLosses, precedesFirstRoute))
 	// A route that was kept serves again as soon as its proxy is back. The probes show that before any health check has risen.
-	isBrief := func(loss Period) bool { return loss.To.Sub(loss.From) < stateLag }
+	isBrief := func(loss Period) bool { return loss.To.Sub(loss.From) < 2*stateInterval }
 	failed, _ := splitAtRecovery(s.failed, slices.DeleteFunc(slices.Clone(losses), isBrief))
 	measured := union(failed, losses).without(routeless)
 	reported, outdated := splitAtRecovery(union(s.found.failing), measured)
