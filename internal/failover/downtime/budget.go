@@ -70,6 +70,7 @@ func (b *budget) judge(c *timing.Clock, l limits, outages periods, isOpen bool) 
 	}
 	if isOpen {
 		c.WakeAt(last.from.Add(l.brief))
+		c.WakeAt(last.from.Add(l.budget))
 	}
 	c.TrackSince(&b.overSince, isLasting || !b.seriesBegan.IsZero())
 }
@@ -80,7 +81,7 @@ func isAboutToExceed(c *timing.Clock, l limits, outages periods, isOpen bool) bo
 	expected := outages.sumWithin(period{c.Now.Add(-timing.PageDelay), c.Now})
 	missing := l.budget - sum - expected
 	if isOpen && missing > 0 { // Both sums may grow meanwhile.
-		c.WakeAt(c.Now.Add(max(missing/2, timing.LossConfirm/3)))
+		c.WakeAt(c.Now.Add(max(missing/2, time.Millisecond)))
 	}
 	return missing <= 0
 }

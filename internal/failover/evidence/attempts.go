@@ -21,7 +21,8 @@ type attempt struct {
 	sign    control.Sign
 	node    string
 	firstAt time.Time
-	lastAt  time.Time
+	seenAt  time.Time // the last evaluation that has found the sign
+	lastAt  time.Time // until when the sign has shown, which is the evaluation after that one
 
 	servesSince time.Time // since when the node has had a route; zero while it has none
 }
@@ -34,6 +35,7 @@ func (s *Service) recordSign(sign control.Sign, nodes ...string) {
 			i = len(s.attempts)
 			s.attempts = append(s.attempts, attempt{sign: sign, node: node, firstAt: s.view.Now})
 		}
+		s.attempts[i].seenAt = s.view.Now
 		s.attempts[i].lastAt = s.view.Now
 	}
 }
@@ -50,11 +52,15 @@ func (s *Service) endAttempts() {
 	var ended []control.Sign
 	for i := range s.attempts {
 		a := &s.attempts[i]
+		if a.seenAt.Equal(s.attemptsCheckedAt) { // A steady sign causes no evaluation, however long it lasts.
+			a.lastAt = s.view.Now
+		}
 		s.view.TrackSince(&a.servesSince, s.view.Reported(a.node).IsExported())
 		if !a.servesSince.IsZero() && s.view.Elapsed(timing.Latest(a.servesSince, a.lastAt), timing.GapMemory) {
 			ended = append(ended, a.sign)
 		}
 	}
+	s.attemptsCheckedAt = s.view.Now
 	s.attempts = slices.DeleteFunc(s.attempts, func(a attempt) bool {
 		return slices.Contains(ended, a.sign) || s.view.Elapsed(a.firstAt, timing.MoveMemory) || !s.view.Node.IsConfigured(a.node)
 	})

@@ -31,7 +31,9 @@ type Service struct {
 	losses       lossTally
 	partialLoss  partialLossVerdict
 
-	attempts   []attempt
+	attempts          []attempt
+	attemptsCheckedAt time.Time // the last call of endAttempts
+
 	servers    serverLosses
 	diversions diversions
 	cutOffs    cutOffs
