@@ -147,10 +147,16 @@ func (f *fleet) awaitNodeEvents(node, of string, want ...string) {
 // These are the MEDs of rank 0, and of the worst rank among three nodes.
 const bestMED, worstMED = 100, 400
 
-// awaitKeptRoute waits until the only route is the one that a node keeps although the service is down.
-func (f *fleet) awaitKeptRoute(node string) {
+// awaitKeptRoute waits until the only route is the one that a node keeps although the service is down. That may be any node, because the
+// service moves to a standby whose health check has not failed yet.
+func (f *fleet) awaitKeptRoute() {
 	f.t.Helper()
-	f.eventually(node+" keeps the last route", func() error { return f.hasOnlyRoute(node, worstMED) })
+	f.eventually("one node keeps the last route", func() error {
+		if paths := f.router.Paths(); len(paths) != 1 || int(paths[0].MED) != worstMED {
+			return fmt.Errorf("got %+v", paths)
+		}
+		return nil
+	})
 }
 
 func (f *fleet) hasOnlyRoute(node string, med int) error {
@@ -183,7 +189,7 @@ func TestTakeover(t *testing.T) {
 	f.awaitNodeEvents("b1", "a2", "alive", "left")
 	f.stays(time.Second, "a1")
 	srv.Close() //nolint:errcheck,gosec // a test server
-	f.awaitKeptRoute("a1")
+	f.awaitKeptRoute()
 	listen(t, srv.Addr().String())
 	f.eventually("a1 has its best route again", func() error { return f.hasOnlyRoute("a1", bestMED) })
 }
