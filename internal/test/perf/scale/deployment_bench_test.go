@@ -19,8 +19,8 @@ import (
 )
 
 const (
-	// deploymentWindow is a multiple of the intervals of gossip's exchanges and of the standby probes.
-	deploymentWindow = 15 * time.Second
+	// deploymentWindow is a multiple of the intervals of gossip's exchanges, of the standby probes and of the count of connections.
+	deploymentWindow = 30 * time.Second
 	// settlingTime outlasts the fast probes that follow a start or a move.
 	settlingTime = 15 * time.Second
 	// idleTerminals are spread over the four services.
@@ -104,6 +104,7 @@ func startDeployments(t *testing.T, protocol banklab.Protocol, variants [2]varia
 }
 
 // adaptFile shortens the hold-down and turns damping off in rhid.yaml, so that the faults can be repeated.
+// It also writes out the keys that the latest release's `rhid init` wrote, because that release would otherwise do less work.
 func adaptFile(t *testing.T, dir string) {
 	t.Helper()
 	path := filepath.Join(dir, "rhid.yaml")
@@ -111,7 +112,11 @@ func adaptFile(t *testing.T, dir string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	edited := strings.ReplaceAll(string(text), "    order:", "    failback: {delay: 2s}\n    damping: {penalty: 0}\n    order:")
+	edited := strings.NewReplacer(
+		"    order:", "    failback: {delay: 2s}\n    damping: {penalty: 0}\n    order:",
+		"cluster: {", "cluster: {standby_probes: true, ",
+		"{type: haproxy,", "{type: haproxy, watch_servers: true, watch_maxconn: true, watch_exit: true,",
+	).Replace(string(text))
 	if err := os.WriteFile(path, []byte(edited), 0o600); err != nil {
 		t.Fatal(err)
 	}
