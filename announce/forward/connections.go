@@ -28,7 +28,7 @@ func (f *Forwarder) runCounter(ctx context.Context) {
 		}
 		pause := conncount.MinInterval
 		if f.isResting() && f.isCounted() {
-			pause = beat.Phase(f.options.Phase).Until(refreshAtRest)
+			pause = beat.Phase(f.options.Phase).Until(countAtRest)
 		}
 		select {
 		case <-ctx.Done():

@@ -14,8 +14,11 @@ import (
 
 const (
 	verifyInterval = time.Second
-	// refreshAtRest is how often a resting Forwarder counts the connections and reads the whole state back.
+	// refreshAtRest is how often a resting Forwarder reads the whole state back.
 	refreshAtRest = 5 * time.Second
+	// countAtRest is how often it counts the connections. A count walks the kernel's whole table of sockets, and nothing waits for
+	// this one: a move, and whoever shows the number, ask for their own.
+	countAtRest = 30 * time.Second
 )
 
 // Forwarder reconciles the kernel with a [Desired] state. It is safe for concurrent use.

@@ -33,8 +33,8 @@ const (
 	echoRequest4, echoReply4 = 8, 0
 	echoRequest6, echoReply6 = 128, 129
 
-	// An entry is renewed at its flow's first packet in each period, and outlasts the period.
-	renewalPeriod = 5 * time.Second
+	// An entry is renewed at its flow's first packet in each period, and outlasts the period by the time that an answer may take.
+	renewalPeriod = 8 * time.Second
 	entrySeconds  = 10
 	// firstPeriod is short and doubles, because a host that has just started tracks no connection yet.
 	firstPeriod = 100 * time.Millisecond
