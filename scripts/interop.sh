@@ -15,7 +15,7 @@ RHID_NFT_ROOTS=$cache/nft-11:$cache/nft-13 "${GO:-go}" test -tags integration -v
 	-run '^TestNftCanSaveAndLoadTheRules$' ./announce/forward
 
 # Debian 12's HAProxy is the installed one, and Debian 11's is too old for the file of rhid init.
-haproxy_tests='TestHAProxy.*|TestProxyExitsUnderSystemd|TestProxyFileOnAnOrdinaryDay|TestServicesFollowTheirServers'
+haproxy_tests='TestHAProxy.*|TestProxyExitsUnderSystemd|TestProxyFile.*|TestServicesFollowTheirServers'
 "${GO:-go}" mod download -modfile=tools/nfpm/go.mod # The labs build the package without a network.
 for suite in trixie forky; do
 	scripts/fetch-routers.sh "$cache/haproxy-$suite" "$suite" haproxy

@@ -13,18 +13,18 @@ import (
 	"rhid/internal/test/testfile"
 )
 
-// The command in the changelog must give a file of 0.9.0 the settings of a new one, also if it is run twice.
+// The commands in the changelog must give a file of 0.9.0 the settings of a new one, also if they are run twice.
 func TestChangelogCorrectsHAProxysTimers(t *testing.T) {
 	page := testfile.Read(t, testfile.Root(t), "CHANGELOG.md")
-	command := regexp.MustCompile(`(?s)lb-bj-1# (sed -i .*? haproxy\*\.cfg)\n`).FindStringSubmatch(page)
-	if command == nil {
-		t.Fatal("the changelog has no command that edits HAProxy's files")
+	var script string
+	for _, command := range regexp.MustCompile(`(?s)lb-bj-1# (sed -i -e .*? haproxy\*\.cfg\n)`).FindAllStringSubmatch(page, -1) {
+		script = command[1] + script // The changelog has the oldest release last.
 	}
 	_, _, files := initFiles(t, flagsWithoutServices+"--vip 10.255.0.10 --port 80 --haproxy 10.9.1.1:90,10.9.1.2:90")
 	dir := t.TempDir()
 	testfile.Write(t, filepath.Join(dir, "haproxy.cfg"), testfile.Read(t, "testdata", "haproxy-0.9.0.cfg"), 0o600)
 	for range 2 {
-		edit := exec.Command("sh", "-c", command[1])
+		edit := exec.Command("sh", "-ec", script)
 		edit.Dir = dir
 		if out, err := edit.CombinedOutput(); err != nil {
 			t.Fatalf("%v: %s", err, out)

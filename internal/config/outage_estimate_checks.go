@@ -12,8 +12,8 @@ import (
 
 // How long HAProxy takes at most to mark a server down. Its statistics do not show its timers, so the estimates assume them.
 const (
-	// With the timers that rhid init writes: inter 1s, fastinter 140ms, fall 4 and timeout connect 600ms. These are the times of a
-	// proxy without clients, such as a standby's, for which the active node waits.
+	// With the timers that rhid init writes: inter 1s, fastinter 140ms, fall 4 and timeout connect 600ms. The fault
+	// begins just after a check has passed.
 	tunedRefusalTime = 1450 * time.Millisecond
 	tunedSilenceTime = 3850 * time.Millisecond
 	// With HAProxy's defaults: inter 2s and fall 3.

@@ -146,14 +146,24 @@ func checkSyntax(ctx context.Context, name string, content []byte) error {
 	return nil
 }
 
-var harmfulTimers = regexp.MustCompile(`(?m)^[^#\n]*\b(inter 300ms fastinter 5ms|tcp-ut 10s)\b`)
+var (
+	harmfulTimers = regexp.MustCompile(`(?m)^[^#\n]*\b(inter 300ms fastinter 5ms|tcp-ut 10s)\b`)
 
-// warnings names the files that still have the timers which rhid init of 0.9.0 wrote.
+	observesClients = regexp.MustCompile(`(?m)^[^#\n]*\bobserve\s+layer[47]\b`)
+	// awaitsAnswer matches the options of the checks that wait for the application, such as httpchk, tcp-check and mysql-check.
+	awaitsAnswer = regexp.MustCompile(`(?m)^\s*option\s+(\S+(?:chk|-check))\b`)
+)
+
+// warnings names the files that have settings which take healthy servers out.
 func (s fileSet) warnings() (all []string) {
 	for _, f := range s {
 		if match := harmfulTimers.FindSubmatch(f.Content); match != nil {
 			all = append(all, fmt.Sprintf("%s has %q, a timer of 0.9.0 that takes healthy servers out or closes their terminals; "+
 				"see \"Correct HAProxy's timers\" in /usr/share/doc/rhid/CHANGELOG.md", f.Path, match[1]))
+		}
+		if match := awaitsAnswer.FindSubmatch(f.Content); match != nil && observesClients.Match(f.Content) {
+			all = append(all, fmt.Sprintf("%s has both \"observe\" and \"option %s\", with which HAProxy 2.6 takes slow but healthy servers out; "+
+				"see \"Remove observe from HAProxy's files\" in /usr/share/doc/rhid/CHANGELOG.md", f.Path, match[1]))
 		}
 	}
 	return all

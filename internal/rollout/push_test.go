@@ -67,6 +67,21 @@ func TestPushWarnsOfHarmfulTimers(t *testing.T) {
 	}
 }
 
+func TestPushWarnsOfObserveWithASlowCheck(t *testing.T) {
+	const observe = "  default-server observe layer4 error-limit 1 on-error fastinter\n"
+	for text, want := range map[string]int{
+		observe + "  option httpchk GET /health\n":    1,
+		observe + "\toption  tcp-check\r\n":           1,
+		observe + "  # option httpchk\n":              0,
+		observe + "  option log-health-checks\n":      0,
+		"  # " + observe + "  option httpchk GET /\n": 0,
+	} {
+		if got := proxyFiles(text).warnings(); len(got) != want {
+			t.Errorf("%q: %q", text, got)
+		}
+	}
+}
+
 func proxyFiles(content string) fileSet {
 	return fileSet{{Path: commonProxyName, Content: []byte(content)}}
 }

@@ -55,7 +55,7 @@ func TestServicesFollowTheirServers(t *testing.T) {
 			t.Logf("the plan says %v for a refusal, and %v for silence", refusalLimit, silenceLimit)
 
 			l.pauseServers()
-			l.loseBeijingsServers(refusal, 800*time.Millisecond, min(1700*time.Millisecond, refusalLimit))
+			l.loseBeijingsServers(refusal, 1600*time.Millisecond, min(2500*time.Millisecond, refusalLimit))
 			l.loseBeijingsServers(silence, 3850*time.Millisecond, silenceLimit)
 			l.loseAllServers(refusal)
 			l.loseAllServers(silence)

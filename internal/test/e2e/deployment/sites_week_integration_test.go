@@ -15,7 +15,7 @@ import (
 
 const (
 	// backupServerWait is the longest wait of a client whose site's servers refuse, while those of the other site work.
-	backupServerWait = 800 * time.Millisecond
+	backupServerWait = 1600 * time.Millisecond
 	// lastNodeWait is the wait in the table of docs/reference/failure-cases.md for the last node of a site.
 	lastNodeWait = 15 * time.Second
 	// aloneTime lets a site's last node see new connections complete. It only begins to watch them when its site peer has gone.
