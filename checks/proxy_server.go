@@ -22,6 +22,9 @@ type ProxyServer struct {
 	State   ServerState `json:"state"`
 	Why     string      `json:"why,omitempty"` // the proxy's check of it fails
 
+	// Unlisted is how many servers of its backend are beyond the limit of a list. Only the first server of a backend has it.
+	Unlisted int `json:"-"`
+
 	// DownSince is when a health check first saw it down. It outlasts a reload of the proxy, and is otherwise zero.
 	DownSince time.Time `json:"-"`
 

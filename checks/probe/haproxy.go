@@ -134,7 +134,7 @@ func (r *haproxyReader) read(ctx context.Context) (b *haproxyBackend, row *hapro
 	}
 	i := slices.IndexFunc(b.servers, func(row haproxyRow) bool { return row.name == r.Server })
 	if i < 0 {
-		return nil, nil, checks.Failf(checks.CauseAnswer, "backend %s of HAProxy has no server %q", r.Backend, r.Server)
+		return nil, nil, checks.Failf(checks.CauseAnswer, "backend %s of HAProxy has no server %q%s", r.Backend, r.Server, b.describeUnlisted())
 	}
 	return b, &b.servers[i], nil
 }

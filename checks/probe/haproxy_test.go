@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 	"time"
+	"unicode/utf8"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
@@ -41,7 +42,7 @@ func TestReadHAProxyStats(t *testing.T) {
 			{name: "c", status: "no check", weight: 5, uweight: 5, http: true},
 		},
 	}
-	unexported := cmp.AllowUnexported(haproxyBackend{}, haproxyFrontend{}, haproxyRow{}, haproxyCounters{})
+	unexported := cmp.AllowUnexported(haproxyBackend{}, haproxyTally{}, haproxyFrontend{}, haproxyRow{}, haproxyCounters{})
 	if d := cmp.Diff(want, app, unexported, cmpopts.IgnoreTypes(haproxyAttempts{})); d != "" {
 		t.Errorf("(-want +got):\n%s", d)
 	}
@@ -98,6 +99,9 @@ func FuzzReadHAProxyStats(f *testing.F) {
 			return
 		}
 		for _, row := range append(b.servers, b.sum) {
+			if !utf8.ValidString(row.name + row.status + row.checkStatus + row.tracked) {
+				t.Errorf("%+v is not UTF-8", row)
+			}
 			if all, bad := row.outcomes(); bad > all {
 				t.Errorf("%+v: %d of %d are bad", row, bad, all)
 			}

@@ -21,6 +21,7 @@ const mostServersNamed = 4
 // backendHistory is what a check remembers of one backend.
 type backendHistory struct {
 	clients haproxyClients
+	causes  haproxyCauses
 	isDown  bool // It has no server, and the service has further backends.
 
 	// These are read once for each failure.

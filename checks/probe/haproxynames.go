@@ -8,59 +8,97 @@ import (
 	"time"
 )
 
-// This file tells a server whose DNS name has stopped resolving from a spare slot of a server-template. HAProxy's statistics show both
-// with the same status. A server is down if it has had an address, and no server of its backend gets one from the same name now.
-// So a template whose name has fewer addresses than before only has more spare slots.
+// This file finds the causes that HAProxy's statistics do not show.
+//
+// A server whose DNS name does not resolve has the same status as a spare slot of a server-template. It is down if it has had an address,
+// and no server of its backend gets one from the same name now. So a template whose name has fewer addresses than before only has more
+// spare slots. If no active server has an address, the first slot of each name is down too, because nothing else explains the outage.
+//
+// A drained server that is switched off has the same status as one that has failed.
 
 const (
 	// haproxyNoAddress is the status of a server for which DNS has no address.
 	haproxyNoAddress = "MAINT (resolution)"
 
-	// haproxyNamesMaxAge is how soon a check notices that an operator has put an unresolved server into maintenance, which the statistics
-	// do not show.
+	// haproxyNamesMaxAge is how soon a check notices that an operator has changed the state of a server that is down or unresolved.
 	haproxyNamesMaxAge = 5 * time.Second
 
-	// haproxyOperatorStates are the bits of srv_admin_state for an operator's maintenance and drain.
-	haproxyOperatorStates = 0x01 | 0x08
+	// These are bits of srv_admin_state. A drain may be the server's own, or that of a server that it tracks.
+	haproxyMaintenanceBit = 0x01
+	haproxyDrainBits      = 0x08 | 0x10
 	// haproxyFirstCheckResult is the lowest srv_check_status of a server whose check has run.
 	haproxyFirstCheckResult = 3
 )
 
-// haproxyNames follows the DNS names of one backend's servers from probe to probe.
-type haproxyNames struct {
-	expected []string // the servers that had an address at the last probe, or were down for lack of one
-	scratch  []string
+// haproxyCauses follows one backend's servers from probe to probe.
+type haproxyCauses struct {
+	expected map[string]bool // the servers that had an address at the last probe, or were down because they had lost it
+	draining map[string]bool // the servers that were draining at the last probe
 
-	// HAProxy is asked for the names only when the servers without an address change, or while one of them is down.
-	withoutAddress []string
-	details        map[string]haproxyName // by server
-	readAt         time.Time
-	hasUnresolved  bool
+	// HAProxy is asked for details only when the servers that need them change, or while one of them is down.
+	unexplained []string // the servers that are down, or have no address
+	scratch     []string
+	details     map[string]haproxyName // by server
+	readAt      time.Time
+	hasDown     bool
 }
 
 // haproxyName is what "show servers state" adds to a server's statistics.
 type haproxyName struct {
 	name       string // the DNS name or SRV record that gives it its address
 	wasChecked bool   // HAProxy has checked it, so it has had an address.
-	isRetired  bool   // An operator has drained it, or put it into maintenance.
+	isRetired  bool   // It has been drained, or an operator has put it into maintenance.
+	isDrained  bool
 }
 
-// markUnresolved marks the servers of a reading that are down because of DNS.
-func (n *haproxyNames) markUnresolved(ctx context.Context, r *haproxyReader, b *haproxyBackend, now time.Time) {
-	n.refresh(ctx, r, b, now)
-	n.hasUnresolved = false
-	if len(n.withoutAddress) > 0 {
-		n.judge(b)
+// markCauses marks the servers of a reading that are down because of DNS, or that were drained before they went down.
+func (p *haproxyProbe) markCauses(ctx context.Context, backends []haproxyPortBackend, now time.Time) {
+	for _, b := range backends {
+		causes := &p.historyOf(b.name).causes
+		causes.refresh(ctx, p.haproxyReader, b, now)
+		causes.mark(b.haproxyBackend)
 	}
-	n.expected = n.expected[:0]
+}
+
+func (n *haproxyCauses) mark(b *haproxyBackend) {
+	if n.expected == nil {
+		n.expected = map[string]bool{}
+		n.draining = map[string]bool{}
+	}
+	if len(n.unexplained) > 0 {
+		n.markLostAddresses(b)
+		n.markDrained(b)
+	}
+	clear(n.expected)
+	clear(n.draining)
 	for i := range b.servers {
-		if row := &b.servers[i]; row.unresolved || !strings.HasPrefix(row.status, "MAINT") {
-			n.expected = append(n.expected, row.name)
+		row := &b.servers[i]
+		if row.unresolved || !strings.HasPrefix(row.status, "MAINT") {
+			n.expected[row.name] = true
+		}
+		if row.drained || strings.HasPrefix(row.status, "DRAIN") {
+			n.draining[row.name] = true
+		}
+	}
+	// This comes after the loop, because these slots become spare again when any name resolves.
+	isActiveWithAddress := func(row haproxyRow) bool { return row.active > 0 && !row.spare && row.status != haproxyNoAddress }
+	if b.unlisted.active == 0 && !slices.ContainsFunc(b.servers, isActiveWithAddress) {
+		n.markFirstSlots(b)
+	}
+	n.hasDown = slices.ContainsFunc(b.servers, func(row haproxyRow) bool { return row.unresolved || row.isDown() })
+}
+
+// markDrained relies on the last probe if it has no details, as with the statistics page.
+func (n *haproxyCauses) markDrained(b *haproxyBackend) {
+	for i := range b.servers {
+		if row := &b.servers[i]; row.isDown() {
+			details, isKnown := n.details[row.name]
+			row.drained = details.isDrained || (!isKnown && n.draining[row.name])
 		}
 	}
 }
 
-func (n *haproxyNames) judge(b *haproxyBackend) {
+func (n *haproxyCauses) markLostAddresses(b *haproxyBackend) {
 	resolves := map[string]bool{}
 	for i := range b.servers {
 		if row := &b.servers[i]; row.status != haproxyNoAddress {
@@ -69,45 +107,64 @@ func (n *haproxyNames) judge(b *haproxyBackend) {
 	}
 	for i := range b.servers {
 		row := &b.servers[i]
-		details := n.details[row.name]
-		if row.status != haproxyNoAddress || resolves[n.nameOf(row.name)] || details.isRetired || row.isOutOfUse() {
-			continue
-		}
-		if details.wasChecked || slices.Contains(n.expected, row.name) {
+		hasHadAddress := n.details[row.name].wasChecked || n.expected[row.name]
+		if n.awaitsAddress(row) && hasHadAddress && !resolves[n.nameOf(row.name)] {
 			row.unresolved = true
 			row.spare = false
-			n.hasUnresolved = true
 		}
 	}
 }
 
+// markFirstSlots marks one server for each name that has none yet, so that a template of 128 slots raises one alarm.
+func (n *haproxyCauses) markFirstSlots(b *haproxyBackend) {
+	hasServer := map[string]bool{}
+	for i := range b.servers {
+		if row := &b.servers[i]; !row.spare {
+			hasServer[n.nameOf(row.name)] = true
+		}
+	}
+	for i := range b.servers {
+		row := &b.servers[i]
+		if name := n.nameOf(row.name); n.awaitsAddress(row) && !hasServer[name] {
+			hasServer[name] = true
+			row.unresolved = true
+			row.spare = false
+		}
+	}
+}
+
+// awaitsAddress reports whether the server has no address, and would be used if it had one.
+func (n *haproxyCauses) awaitsAddress(row *haproxyRow) bool {
+	return row.status == haproxyNoAddress && !n.details[row.name].isRetired && !row.isOutOfUse()
+}
+
 // nameOf returns a text that the servers with the same DNS name share. The statistics page lacks that name. There, servers count as one
 // template if their own names differ only in the final number.
-func (n *haproxyNames) nameOf(server string) string {
+func (n *haproxyCauses) nameOf(server string) string {
 	if details, isKnown := n.details[server]; isKnown {
 		return details.name
 	}
 	return strings.TrimRight(server, "0123456789")
 }
 
-// refresh asks HAProxy for the names, if they are needed and may have changed.
-func (n *haproxyNames) refresh(ctx context.Context, r *haproxyReader, b *haproxyBackend, now time.Time) {
+// refresh asks HAProxy for the details, if they are needed and may have changed.
+func (n *haproxyCauses) refresh(ctx context.Context, r *haproxyReader, b haproxyPortBackend, now time.Time) {
 	n.scratch = n.scratch[:0]
 	for i := range b.servers {
-		if row := &b.servers[i]; row.status == haproxyNoAddress {
+		if row := &b.servers[i]; row.status == haproxyNoAddress || row.isDown() {
 			n.scratch = append(n.scratch, row.name)
 		}
 	}
-	hasChanged := !slices.Equal(n.scratch, n.withoutAddress)
-	n.withoutAddress, n.scratch = n.scratch, n.withoutAddress
-	isInUse := n.hasUnresolved || len(n.details) == 0
+	hasChanged := !slices.Equal(n.scratch, n.unexplained)
+	n.unexplained, n.scratch = n.scratch, n.unexplained
+	isInUse := n.hasDown || len(n.details) == 0
 	isDue := hasChanged || (isInUse && now.Sub(n.readAt) >= haproxyNamesMaxAge)
-	if r.Socket == "" || len(n.withoutAddress) == 0 || !isDue {
+	if r.Socket == "" || len(n.unexplained) == 0 || !isDue {
 		return
 	}
-	s := r.askSocket(ctx, "show servers state "+r.Backend)
+	s := r.askSocket(ctx, "show servers state "+b.name)
 	defer s.close()
-	if answer := readAllStats(s, s.in); s.failed == nil {
+	if answer := readAllStats(s, s.in); answer != nil {
 		n.details = parseHAProxyNames(answer)
 	}
 	n.readAt = now
@@ -117,22 +174,25 @@ func (n *haproxyNames) refresh(ctx context.Context, r *haproxyReader, b *haproxy
 func parseHAProxyNames(answer []byte) map[string]haproxyName {
 	names := map[string]haproxyName{}
 	for get := range haproxyServerStates(answer) {
-		server := get("srv_name")
-		if server == "" {
-			continue
-		}
-		name := get("srvrecord")
-		if name == "-" || name == "" {
-			name = get("srv_fqdn")
-		}
-		// A missing number is 0.
-		adminState, _ := strconv.Atoi(get("srv_admin_state"))
-		checkStatus, _ := strconv.Atoi(get("srv_check_status"))
-		names[server] = haproxyName{
-			name:       name,
-			wasChecked: checkStatus >= haproxyFirstCheckResult,
-			isRetired:  adminState&haproxyOperatorStates != 0,
+		if server := get("srv_name"); server != "" {
+			names[server] = newHAProxyName(get)
 		}
 	}
 	return names
+}
+
+func newHAProxyName(get func(column string) string) haproxyName {
+	name := get("srvrecord")
+	if name == "-" || name == "" {
+		name = get("srv_fqdn")
+	}
+	// A missing number is 0.
+	adminState, _ := strconv.Atoi(get("srv_admin_state"))
+	checkStatus, _ := strconv.Atoi(get("srv_check_status"))
+	return haproxyName{
+		name:       name,
+		wasChecked: checkStatus >= haproxyFirstCheckResult,
+		isRetired:  adminState&(haproxyMaintenanceBit|haproxyDrainBits) != 0,
+		isDrained:  adminState&haproxyDrainBits != 0,
+	}
 }

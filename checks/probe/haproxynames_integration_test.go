@@ -102,7 +102,7 @@ func TestHAProxyServerWhoseNameStopsResolving(t *testing.T) {
 	const (
 		allUp  = " active servers up with 100 % of the weight"
 		tooFew = "66 % of the active servers' weight is up, min_weight is 70 % " +
-			"(active servers: 3 disabled or without an address, 1 with a name that DNS no longer resolves)"
+			"(active servers: 3 disabled or without an address, 1 with a name that DNS does not resolve)"
 	)
 	inNamespace(t, func(t *testing.T) {
 		h := newReloadableHAProxy(t)

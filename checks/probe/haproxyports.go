@@ -121,6 +121,7 @@ func (p *haproxyProbe) judgeByBestPort(backends []haproxyPortBackend) {
 	}
 	if best.port != 0 {
 		backends[0].servers = slices.Clone(best.servers)
+		backends[0].unlisted = best.unlisted
 		backends[0].sum.status = best.sum.status
 	}
 }

@@ -119,7 +119,6 @@ type haproxyProbe struct {
 	failing bool             // the last probe failed
 	queue   haproxyQueue
 	roster  haproxyRoster
-	names   haproxyNames
 
 	backends  []haproxyPortBackend       // of the latest reading
 	histories map[string]*backendHistory // by backend
@@ -180,14 +179,15 @@ func (p *haproxyProbe) evaluate(ctx context.Context) checks.Result {
 		res.NoProxy = res.Cause == checks.CauseRefused || res.Cause == checks.CauseTimeout || res.Cause == checks.CauseNetwork
 		return res
 	}
-	p.names.markUnresolved(ctx, p.haproxyReader, b, time.Now())
 	backends := p.backendsOf(b)
+	p.markCauses(ctx, backends, time.Now())
 	servers := p.roster.update(backends, p.haproxyReader.Server, time.Now())
 	var failures *checks.ClientFailures
 	if p.readsPorts { // The clients of a single server may be served by another.
 		failures = p.followClients(ctx, backends, time.Now())
 	}
 	res := p.judge(ctx, b, row)
+	res.Detail += b.describeUnlisted()
 	res.Servers = servers
 	res.ClientFailures = failures
 	return res

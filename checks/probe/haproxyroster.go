@@ -29,12 +29,16 @@ func (r *haproxyRoster) update(backends []haproxyPortBackend, only string, now t
 }
 
 func (r *haproxyRoster) add(b haproxyPortBackend, only string, now time.Time) {
+	first := len(r.scratch)
 	for i := range b.servers {
 		row := &b.servers[i]
 		if (row.status == haproxyNoAddress && row.spare) || (only != "" && row.name != only) {
 			continue
 		}
 		server := row.asServer(b.name)
+		if only == "" && len(r.scratch) == first {
+			server.Unlisted = b.unlisted.servers
+		}
 		if server.State == checks.ServerDown || server.State == checks.ServerUnchecked { // A reload of HAProxy repairs no server.
 			server.DownSince = r.downSince(b.name, row.name)
 		}

@@ -3,10 +3,9 @@ package probe
 import (
 	"bufio"
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
-	"io"
+	"fmt"
 	"iter"
 	"maps"
 	"net/netip"
@@ -20,6 +19,9 @@ import (
 
 // This file lists the servers behind a HAProxy.
 
+// haproxyDownByAgent is the status of a server whose agent has answered "down", "fail" or "stopped".
+const haproxyDownByAgent = "DOWN (agent)"
+
 // HAProxyServers returns the servers of all backends of the HAProxy that has this runtime socket.
 func HAProxyServers(ctx context.Context, socket string) ([]checks.ProxyServer, error) {
 	r, err := (&haproxyAccess{Socket: socket}).reader(checks.Target{Limit: 2 * time.Second})
@@ -30,25 +32,24 @@ func HAProxyServers(ctx context.Context, socket string) ([]checks.ProxyServer, e
 	defer cancel()
 	s := r.askSocket(ctx, "show stat")
 	defer s.close()
-	stats := readAllStats(s, s.in)
 	if s.failed != nil {
 		return nil, errors.New(s.failed.Detail)
 	}
-	snapshot := newHAProxySnapshot(stats, time.Now())
-	if snapshot.header == nil {
-		return nil, errors.New("HAProxy has sent no statistics at " + socket)
+	s.bounded.byteLimit = haproxyStatsLimit + answerLimit
+	stats, err := readHAProxyProxies(s.in, func(string) bool { return true })
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", socket, err)
 	}
-	addresses := r.readAddresses(ctx)
+	addresses, drained := r.readStates(ctx)
 	var all []checks.ProxyServer
-	for _, backend := range slices.Sorted(maps.Keys(snapshot.lines)) {
-		b, err := readHAProxyStats(io.MultiReader(bytes.NewReader(snapshot.header), bytes.NewReader(snapshot.lines[backend])), backend, "")
-		if err != nil {
-			return nil, err
-		}
+	for _, backend := range slices.Sorted(maps.Keys(stats)) {
+		b := &stats[backend].backend
 		for i := range b.servers {
 			row := &b.servers[i]
+			key := [2]string{backend, row.name}
+			row.drained = row.isDown() && drained[key]
 			server := row.asServer(backend)
-			server.Address = addresses[[2]string{backend, row.name}]
+			server.Address = addresses[key]
 			server.Sessions = int(row.sessions) //nolint:gosec // the parser limits it to 63 bits
 			// Only a health check knows whether a server without an address from DNS is down, or a spare slot.
 			if row.status != haproxyNoAddress && (!row.spare || server.Address != "") {
@@ -59,11 +60,16 @@ func HAProxyServers(ctx context.Context, socket string) ([]checks.ProxyServer, e
 	return all, nil
 }
 
-// readAddresses returns each server's address by its backend and name. At the level "user", the statistics lack it.
-func (r *haproxyReader) readAddresses(ctx context.Context) map[[2]string]string {
+// readStates returns what the statistics lack at the level "user", by each server's backend and name.
+func (r *haproxyReader) readStates(ctx context.Context) (addresses map[[2]string]string, drained map[[2]string]bool) {
 	s := r.askSocket(ctx, "show servers state")
 	defer s.close()
-	return parseHAProxyAddresses(readAllStats(s, s.in))
+	answer := readAllStats(s, s.in)
+	drained = map[[2]string]bool{}
+	for get := range haproxyServerStates(answer) {
+		drained[[2]string{get("be_name"), get("srv_name")}] = newHAProxyName(get).isDrained
+	}
+	return parseHAProxyAddresses(answer), drained
 }
 
 // haproxyServerStates yields each server of an answer to "show servers state" (HAProxy management guide, 9.3), as a function that
@@ -75,7 +81,7 @@ func haproxyServerStates(answer []byte) iter.Seq[func(column string) string] {
 			fields := strings.Fields(lines.Text())
 			if len(fields) > 0 && fields[0] == "#" {
 				columns = fields[1:]
-			} else if !yield(func(name string) string { return haproxyColumn(fields, columns, name) }) {
+			} else if !yield(func(name string) string { return haproxyValue(haproxyColumn(fields, columns, name)) }) {
 				return
 			}
 		}
@@ -104,25 +110,39 @@ func (r *haproxyRow) asServer(backend string) checks.ProxyServer {
 	switch {
 	case r.unresolved:
 		server.State = checks.ServerDown
-		server.Why = "DNS no longer resolves its name"
+		server.Why = "DNS does not resolve its name"
 	case strings.HasPrefix(r.status, "MAINT"):
 		server.State = checks.ServerMaintenance
 	case r.unchecked:
 		server.State = checks.ServerUnchecked
-	case strings.HasPrefix(r.status, "DRAIN"), strings.HasPrefix(r.status, "NOLB"), r.isOutOfUse():
+	case r.isDraining(), r.isOutOfUse():
 		server.State = checks.ServerDraining
 	case r.up():
 		server.State = checks.ServerUp
 	default:
 		server.State = checks.ServerDown
 	}
-	if strings.HasPrefix(r.status, "DOWN") {
-		server.Why = describeHAProxyCheck(r.checkStatus)
-		if r.lacksSourcePorts {
-			server.Why = "this host has no free source port"
-		}
+	if r.isDown() {
+		server.Why = r.whyDown()
 	}
 	return server
+}
+
+func (r *haproxyRow) isDown() bool { return strings.HasPrefix(r.status, "DOWN") }
+
+func (r *haproxyRow) whyDown() string {
+	switch {
+	case r.status == haproxyDownByAgent:
+		return "its agent reports it down"
+	case r.tracked != "":
+		return "it tracks " + r.tracked + ", which is down"
+	case r.lacksSourcePorts:
+		return "this host has no free source port"
+	case r.checkCode != "":
+		return "the health check gets the status " + r.checkCode
+	default:
+		return describeHAProxyCheck(r.checkStatus)
+	}
 }
 
 // isOutOfUse reports that an operator has given the server the weight 0. It may then be switched off without an alarm.
@@ -141,7 +161,19 @@ func describeHAProxyCheck(status string) string {
 		return "no answer to the health check"
 	case "L7RSP", "L7STS":
 		return "a wrong answer to the health check"
+	case "L4OK", "L6OK", "L7OK", "L7OKC", "PROCOK":
+		return "its last health check has passed, but HAProxy has not yet taken it back"
+	case "HANA":
+		return "too many of its clients have failed"
+	case "SOCKERR":
+		return "this host cannot open a socket for the health check"
+	case "PROCERR":
+		return "the external check fails"
+	case "PROCTOUT":
+		return "the external check does not end in time"
+	case "":
+		return "it has no health check, and has been set down"
 	default:
-		return "HAProxy's check says " + cmp.Or(checks.OneLine([]byte(status), checks.QuoteLimit), "nothing")
+		return "HAProxy's check says " + checks.Cut(status, checks.QuoteLimit)
 	}
 }

@@ -34,7 +34,7 @@ func TestHAProxyServersThatTakeNoClients(t *testing.T) {
 		{one + unnamed + backup, "", 50, true, false, healthy},
 		{one + "server m 127.0.0.1:8404 check weight 256\n", "maint", 0, true, false, "1 of 2 active servers up"},
 		{one + checked, "maint", 51, false, false, "50 % of the active servers' weight is up"},
-		{unnamed + backup, "", 0, true, true, backups + "128 disabled or without an address)"},
+		{unnamed + backup, "", 0, true, true, backups + "127 disabled or without an address, 1 with a name that DNS does not resolve)"},
 		{checked + backup, "maint", 0, true, true, backups + "1 in maintenance)"},
 		{checked + backup, "drain", 0, true, true, backups + "1 draining)"},
 		{"server z 127.0.0.1:8404 weight 0\n" + backup, "", 0, true, true, backups + "1 with weight 0)"},

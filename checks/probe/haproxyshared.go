@@ -1,7 +1,6 @@
 package probe
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"io"
@@ -10,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"rhid/checks"
 	"rhid/checks/internal/tick"
 )
 
@@ -159,33 +159,16 @@ func (r *lastByteReader) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// haproxySnapshot is the text of the full statistics at one moment.
-type haproxySnapshot struct {
-	at     time.Time
-	header []byte
-	lines  map[string][]byte // by proxy name
-}
-
-func newHAProxySnapshot(stats []byte, at time.Time) haproxySnapshot {
-	snapshot := haproxySnapshot{at: at, lines: map[string][]byte{}}
-	for line := range bytes.Lines(stats) {
-		name, _, isRow := bytes.Cut(line, []byte(","))
-		switch {
-		case snapshot.header == nil:
-			snapshot.header = bytes.Clone(line)
-		case isRow && bytes.HasSuffix(line, []byte("\n")):
-			snapshot.lines[string(name)] = append(snapshot.lines[string(name)], line...)
-		}
-	}
-	return snapshot
-}
-
+// readAllStats returns a whole answer, or nil. An answer that exceeds the limit fails the session.
 func readAllStats(s *session, in io.Reader) []byte {
 	if s.failed != nil {
 		return nil
 	}
 	s.bounded.byteLimit = haproxyStatsLimit + answerLimit
-	stats, err := io.ReadAll(io.LimitReader(in, haproxyStatsLimit))
+	stats, err := io.ReadAll(limitStats(in))
+	if exceedsStatsLimit(err) {
+		s.fail(checks.CauseAnswer, "%v", ErrHAProxyStatsLimit)
+	}
 	if err != nil {
 		return nil
 	}

@@ -111,6 +111,7 @@ func probeTogether(t *testing.T, socket string, backends ...string) []bool {
 
 func TestHAProxyChecksShareOneReading(t *testing.T) {
 	const full, app, sql, names = "show stat", "show stat app -1 -1", "show stat sql -1 -1", "show backend"
+	const states = "show servers state app" // Each check of app asks whether its failed server has been drained.
 	upTo := func(text string) string {
 		before, _, _ := strings.Cut(haproxyText, text)
 		return before
@@ -119,10 +120,10 @@ func TestHAProxyChecksShareOneReading(t *testing.T) {
 		answer string
 		want   map[string]int // requests
 	}{
-		"a whole answer":       {haproxyText, map[string]int{full: 1}},
-		"a backend is missing": {upTo("sql,d"), map[string]int{full: 1, sql: 1, names: 1}},
-		"a line breaks off":    {upTo("UP,2,1,50"), map[string]int{full: 1, app: 2, sql: 1, names: 3}},
-		"no answer":            {"", map[string]int{full: 1, app: 2, sql: 1, names: 3}},
+		"a whole answer":       {haproxyText, map[string]int{full: 1, states: 2}},
+		"a backend is missing": {upTo("sql,d"), map[string]int{full: 1, sql: 1, names: 1, states: 2}},
+		"a line breaks off":    {upTo("UP,2,1,50"), map[string]int{full: 1, app: 2, sql: 1, names: 3, states: 2}},
+		"no answer":            {"", map[string]int{full: 1, app: 2, sql: 1, names: 3, states: 2}},
 	} {
 		socket, commands := serveHAProxySocket(t, tt.answer)
 		if diff := cmp.Diff([]bool{true, false, true}, probeTogether(t, socket, "app", "sql", "app")); diff != "" {

@@ -6,17 +6,24 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"net/http"
 	"slices"
 	"strconv"
 	"strings"
+	"unicode"
+	"unicode/utf8"
 
 	"rhid/checks"
 )
 
 const (
 	haproxyStatsLimit   = 8 << 20 // bytes of statistics that are read
-	haproxyServersLimit = 4096    // servers of one backend (HAProxy's own limits are far below)
+	haproxyServersLimit = 4096    // servers of one backend that are listed; further ones are only counted
 )
+
+// ErrHAProxyStatsLimit means that HAProxy's answer is longer than haproxyStatsLimit.
+var ErrHAProxyStatsLimit = fmt.Errorf("HAProxy's statistics are larger than %d MiB, which is the most that rhid reads; "+
+	"give HAProxy fewer servers, or fewer slots of a server-template", haproxyStatsLimit>>20)
 
 // haproxyRow holds the needed columns of one line of HAProxy's statistics: a server, or a backend's total
 // (HAProxy management guide, 9.1).
@@ -40,9 +47,13 @@ type haproxyRow struct {
 	silent    bool // Its latest health check got no answer to its SYN.
 	spare     bool // a slot that holds no server, as of a server-template
 
-	unresolved bool // a server that has lost its address because its name no longer resolves; see haproxyNames
+	// haproxyCauses sets these, because the statistics do not show them.
+	unresolved bool // It is down because DNS has no address for its name.
+	drained    bool // It fails its checks, but has been drained, so it may be switched off.
 
 	checkStatus string // the result of its latest health check
+	checkCode   string // the status code in the answer to that check, as of HTTP
+	tracked     string // the server whose state it follows
 }
 
 // haproxyCounters count since the start of HAProxy.
@@ -56,6 +67,7 @@ type haproxyCounters struct {
 type haproxyBackend struct {
 	sum      haproxyRow
 	servers  []haproxyRow
+	unlisted haproxyTally // the servers beyond haproxyServersLimit
 	id       string
 	frontend haproxyFrontend // zero if the statistics lack it
 
@@ -63,6 +75,36 @@ type haproxyBackend struct {
 }
 
 func (b *haproxyBackend) exists() bool { return b.sum.name != "" }
+
+// haproxyTally adds up servers.
+type haproxyTally struct {
+	servers int
+	serving int // They take clients. This includes backups.
+
+	// These leave out backups and spare slots.
+	active, activeUp, activeServing int
+	weight, weightUp                float64
+}
+
+// add counts a server. HAProxy before 2.4 has no uweight column, so the effective weight is used instead.
+func (t *haproxyTally) add(s *haproxyRow) {
+	t.servers++
+	if s.takesClients() {
+		t.serving++
+	}
+	if s.active == 0 || s.spare {
+		return
+	}
+	t.active++
+	t.weight += float64(max(s.uweight, s.weight))
+	if s.up() {
+		t.activeUp++
+		t.weightUp += float64(s.weight)
+	}
+	if s.takesClients() {
+		t.activeServing++
+	}
+}
 
 type haproxyFrontend struct {
 	id           string
@@ -163,16 +205,32 @@ func (s haproxyStats) backendWithFrontend(backend, frontend string) *haproxyBack
 func readHAProxyStats(in io.Reader, backend, frontend string) (*haproxyBackend, error) {
 	isWanted := func(name string) bool { return name == backend || name == frontend || isBackendOfPort(name, backend) }
 	stats, err := readHAProxyProxies(in, isWanted)
+	b := stats.backendWithFrontend(backend, frontend)
+	// A backend's total follows its servers, so the limit has then cut off only other proxies.
+	isComplete := b.exists() && (frontend == "" || frontend == backend || b.frontend.status != "")
+	if errors.Is(err, ErrHAProxyStatsLimit) && isComplete {
+		return b, nil
+	}
 	if err != nil {
 		return nil, err
 	}
-	return stats.backendWithFrontend(backend, frontend), nil
+	return b, nil
+}
+
+// limitStats returns a reader that fails after haproxyStatsLimit bytes. exceedsStatsLimit recognises its error.
+func limitStats(in io.Reader) io.Reader {
+	return http.MaxBytesReader(nil, io.NopCloser(in), haproxyStatsLimit)
+}
+
+func exceedsStatsLimit(err error) bool {
+	var tooLarge *http.MaxBytesError
+	return errors.As(err, &tooLarge)
 }
 
 // readHAProxyProxies reads HAProxy's statistics in CSV and returns the wanted proxies. It finds
-// columns by name, because their order is not guaranteed.
+// columns by name, because their order is not guaranteed. With ErrHAProxyStatsLimit, it also returns what came before the limit.
 func readHAProxyProxies(in io.Reader, isWanted func(name string) bool) (haproxyStats, error) {
-	r := csv.NewReader(&columnLimiter{in: io.LimitReader(in, haproxyStatsLimit)})
+	r := csv.NewReader(&columnLimiter{in: limitStats(in)})
 	r.ReuseRecord = true
 	r.FieldsPerRecord = -1
 	head, err := r.Read()
@@ -203,6 +261,10 @@ func readHAProxyRows(r *csv.Reader, columns []string, isWanted func(name string)
 		if errors.Is(err, io.EOF) {
 			stats.linkPortBackends()
 			return stats, nil
+		}
+		if exceedsStatsLimit(err) {
+			stats.linkPortBackends()
+			return stats, ErrHAProxyStatsLimit
 		}
 		if err != nil {
 			return nil, fmt.Errorf("reading the statistics of HAProxy: %w", err)
@@ -257,6 +319,8 @@ func (p *haproxyProxy) addRow(rec, columns []string, position int) error {
 		p.backendRow = position
 	case len(p.backend.servers) < haproxyServersLimit:
 		p.backend.servers = append(p.backend.servers, row)
+	default:
+		p.backend.unlisted.add(&row)
 	}
 	return nil
 }
@@ -266,6 +330,24 @@ func haproxyColumn(rec []string, columns []string, name string) string {
 		return rec[i]
 	}
 	return ""
+}
+
+// haproxyValue copies a value of HAProxy's answer. It writes control characters, and bytes that are not UTF-8, as in \xb1. So a name is
+// valid in JSON and as a metric's label, and two names stay different.
+func haproxyValue(raw string) string {
+	var text strings.Builder
+	text.Grow(len(raw))
+	for raw != "" {
+		r, size := utf8.DecodeRuneInString(raw)
+		if isInvalid := r == utf8.RuneError && size == 1; isInvalid || unicode.IsControl(r) {
+			size = 1
+			text.WriteString(fmt.Sprintf(`\x%02x`, raw[0]))
+		} else {
+			text.WriteRune(r)
+		}
+		raw = raw[size:]
+	}
+	return text.String()
 }
 
 // haproxyID returns the proxy's ID, or "" if it is not a number. The ID becomes part of a command, so it must not
@@ -279,12 +361,15 @@ func haproxyID(rec []string, columns []string) string {
 
 func newHAProxyRow(rec []string, columns []string) (row haproxyRow, err error) {
 	get := func(col string) string { return haproxyColumn(rec, columns, col) }
-	row = haproxyRow{name: strings.Clone(get("svname")), status: strings.Clone(get("status"))}
+	row = haproxyRow{name: haproxyValue(get("svname")), status: haproxyValue(get("status")), tracked: haproxyValue(get("tracked"))}
 	// A server that tracks another has no check status, but starts as "UP 1/N" like it.
-	tracksUnchecked := get("tracked") != "" && strings.HasPrefix(row.status, "UP 1/")
+	tracksUnchecked := row.tracked != "" && strings.HasPrefix(row.status, "UP 1/")
 	row.unchecked = (strings.HasPrefix(row.status, "UP") && strings.HasSuffix(get("check_status"), "INI")) || tracksUnchecked
 	row.failing = strings.HasPrefix(row.status, "UP ") && strings.Contains(row.status, "/") && !row.unchecked
-	row.checkStatus = strings.Clone(get("check_status"))
+	row.checkStatus = haproxyValue(get("check_status"))
+	if code := get("check_code"); strings.HasSuffix(row.checkStatus, "L7STS") && digits(code) {
+		row.checkCode = strings.Clone(code)
+	}
 	row.silent = strings.HasSuffix(row.checkStatus, "L4TOUT")
 	// A slot waits for an address from DNS, or has been disabled from the start, so that it has never gone down.
 	// The address itself is not shown at the level "user".
@@ -388,36 +473,39 @@ func (r *haproxyRow) up() bool {
 }
 
 // active returns the number of active servers that are up, their total number, and the percentage of their
-// weight that is up. Backup servers and spare slots do not count. HAProxy before 2.4 has no uweight column, so the
-// effective weight is used instead.
+// weight that is up. Backup servers and spare slots do not count.
 func (b *haproxyBackend) active() (up, all, percent int) {
-	var weightUp, weight float64
+	tally := b.unlisted
 	for i := range b.servers {
-		s := &b.servers[i]
-		if s.active == 0 || s.spare {
-			continue
-		}
-		all++
-		weight += float64(max(s.uweight, s.weight))
-		if s.up() {
-			up++
-			weightUp += float64(s.weight)
-		}
+		tally.add(&b.servers[i])
 	}
-	if weight > 0 {
-		percent = int(100 * weightUp / weight)
+	if tally.weight > 0 {
+		percent = int(100 * tally.weightUp / tally.weight)
 	}
-	return up, all, percent
+	return tally.activeUp, tally.active, percent
+}
+
+// describeUnlisted names the limit of servers if the backend exceeds it, as the end of a sentence. Otherwise it returns "".
+func (b *haproxyBackend) describeUnlisted() string {
+	if b.unlisted.servers == 0 {
+		return ""
+	}
+	return fmt.Sprintf("; rhid lists only the first %d of the backend's %d servers", len(b.servers), len(b.servers)+b.unlisted.servers)
 }
 
 // takesClients reports whether HAProxy may send a new client to the server.
 func (r *haproxyRow) takesClients() bool { return r.up() && r.weight > 0 }
 
+// isDraining reports whether the server is meant to get no new clients, and to keep those that it has.
+func (r *haproxyRow) isDraining() bool {
+	return r.drained || strings.HasPrefix(r.status, "DRAIN") || strings.HasPrefix(r.status, "NOLB")
+}
+
 // lostActiveServers reports whether the backend has active servers or slots for them, and none takes clients.
 func (b *haproxyBackend) lostActiveServers() bool {
 	isActive := func(s haproxyRow) bool { return s.active > 0 }
 	serves := func(s haproxyRow) bool { return isActive(s) && s.takesClients() }
-	return slices.ContainsFunc(b.servers, isActive) && !slices.ContainsFunc(b.servers, serves)
+	return slices.ContainsFunc(b.servers, isActive) && !slices.ContainsFunc(b.servers, serves) && b.unlisted.activeServing == 0
 }
 
 // areAllSilent reports whether the backend has active servers and backups, and none of them answers its health check.
@@ -437,13 +525,15 @@ func (b *haproxyBackend) describeIdle() string {
 		switch s := &b.servers[i]; {
 		case s.active == 0:
 		case s.unresolved:
-			counts["with a name that DNS no longer resolves"]++
+			counts["with a name that DNS does not resolve"]++
 		case s.spare:
 			counts["disabled or without an address"]++
 		case strings.HasPrefix(s.status, "MAINT"):
 			counts["in maintenance"]++
-		case strings.HasPrefix(s.status, "DRAIN"), strings.HasPrefix(s.status, "NOLB"):
+		case s.isDraining():
 			counts["draining"]++
+		case s.status == haproxyDownByAgent:
+			counts["reported down by an agent"]++
 		case s.up() && s.weight == 0:
 			counts["with weight 0"]++
 		}
@@ -460,7 +550,7 @@ func (b *haproxyBackend) describeIdle() string {
 
 // assumeDown marks the servers that pass a test as down, and returns their number.
 func (b *haproxyBackend) assumeDown(passes func(*haproxyRow) bool) (marked int) {
-	usable := false
+	usable := b.unlisted.serving > 0
 	for i := range b.servers {
 		s := &b.servers[i]
 		if passes(s) {

@@ -58,6 +58,11 @@ func printServers(p page, servers *control.Servers) {
 	if rows == nil {
 		p.say("no health check of the type haproxy has found a server")
 	}
+	for _, s := range servers.Servers {
+		if s.Unlisted > 0 {
+			p.say("backend %s has %s: rhid lists only the first 4,096 of a backend", s.Backend, count(s.Unlisted, "more server"))
+		}
+	}
 	if servers.Unanswered != nil {
 		p.say("%s", describeUnanswered(servers.Unanswered))
 	}

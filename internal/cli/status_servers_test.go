@@ -4,9 +4,22 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/spf13/cobra"
+
 	"rhid/checks"
 	"rhid/internal/api/control"
 )
+
+func TestServersBeyondTheLimitAreCounted(t *testing.T) {
+	var out strings.Builder
+	cmd := &cobra.Command{}
+	cmd.SetOut(&out)
+	first := control.Server{Backend: "atm", Name: "one", Unlisted: 4, Nodes: []control.ServerAt{{Node: "a1", State: checks.ServerUp}}}
+	printServers(newPage(cmd), &control.Servers{Servers: []control.Server{first}})
+	if want := "backend atm has 4 more servers: rhid lists only the first 4,096"; !strings.Contains(out.String(), want) {
+		t.Errorf("want %q in:\n%s", want, &out)
+	}
+}
 
 func TestWaitForServers(t *testing.T) {
 	server := func(name, address string, at control.ServerAt) control.Server {

@@ -43,6 +43,14 @@ func (q *queries) Servers(ctx context.Context, addresses []string) (control.Serv
 			}
 		}
 	}
-	own := func(ctx context.Context) ([]control.Server, error) { return q.ownServers(ctx, addresses) }
-	return servers.Merge(gather(ctx, q, askServers, strings.Join(addresses, " "), own), mayRun), nil
+	var ownErr error
+	own := func(ctx context.Context) (list []control.Server, _ error) {
+		list, ownErr = q.ownServers(ctx, addresses)
+		return list, ownErr
+	}
+	answers := gather(ctx, q, askServers, strings.Join(addresses, " "), own)
+	if len(answers) == 0 && ownErr != nil {
+		return control.Servers{}, ownErr
+	}
+	return servers.Merge(answers, mayRun), nil
 }

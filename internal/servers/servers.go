@@ -5,6 +5,7 @@ package servers
 import (
 	"cmp"
 	"context"
+	"errors"
 	"maps"
 	"slices"
 
@@ -20,7 +21,10 @@ type socketUser interface{ RuntimeSocket() string }
 // Read returns this node's servers, each with one entry in Nodes. known has the servers of the health checks' latest results, by check.
 // It also lists whatever the host is connected to at the wanted addresses or subnets.
 func Read(ctx context.Context, m *model.Model, known map[string]*checks.ProxyServers, wanted []string) ([]control.Server, error) {
-	fromSockets := readSockets(ctx, m)
+	fromSockets, err := readSockets(ctx, m)
+	if err != nil {
+		return nil, err
+	}
 	connections, err := countConnections(m)
 	if err != nil {
 		return nil, err
@@ -31,6 +35,7 @@ func Read(ctx context.Context, m *model.Model, known map[string]*checks.ProxySer
 	var all []control.Server
 	for _, service := range m.Services {
 		for _, s := range OfService(service, known) {
+			unlisted := s.Unlisted
 			if fresh, found := fromSockets[[2]string{s.Backend, s.Name}]; found {
 				s = fresh
 			} else if s.State == checks.ServerMaintenance && len(fromSockets) > 0 { // a spare slot of a server-template
@@ -39,7 +44,7 @@ func Read(ctx context.Context, m *model.Model, known map[string]*checks.ProxySer
 			// HAProxy's own count applies if it runs in a container, whose sockets the host does not list.
 			count := max(connections.to(s.Address), s.Sessions)
 			all = append(all, control.Server{
-				Services: []string{service.Name}, Backend: s.Backend, Name: s.Name, Address: s.Address, Nodes: at(s, count),
+				Services: []string{service.Name}, Backend: s.Backend, Name: s.Name, Address: s.Address, Nodes: at(s, count), Unlisted: unlisted,
 			})
 		}
 	}
@@ -60,7 +65,8 @@ func OfService(service *model.Service, known map[string]*checks.ProxyServers) (a
 }
 
 // readSockets asks each HAProxy once, and returns the servers by backend and name. The health checks report one that does not answer.
-func readSockets(ctx context.Context, m *model.Model) map[[2]string]checks.ProxyServer {
+// They do not report statistics that are too large, because they can ask for one backend. Without those, every server would seem idle.
+func readSockets(ctx context.Context, m *model.Model) (map[[2]string]checks.ProxyServer, error) {
 	all := map[[2]string]checks.ProxyServer{}
 	isRead := map[string]bool{"": true}
 	for _, service := range m.Services {
@@ -70,13 +76,16 @@ func readSockets(ctx context.Context, m *model.Model) map[[2]string]checks.Proxy
 				continue
 			}
 			isRead[user.RuntimeSocket()] = true
-			servers, _ := probe.HAProxyServers(ctx, user.RuntimeSocket()) //nolint:errcheck // see above
+			servers, err := probe.HAProxyServers(ctx, user.RuntimeSocket())
+			if errors.Is(err, probe.ErrHAProxyStatsLimit) {
+				return nil, err
+			}
 			for _, s := range servers {
 				all[[2]string{s.Backend, s.Name}] = s
 			}
 		}
 	}
-	return all
+	return all, nil
 }
 
 // Merge combines the nodes' answers. mayRun names the nodes that should have given one.
@@ -107,6 +116,7 @@ func merge(all []control.Server) []control.Server {
 			merged = append(merged, control.Server{Backend: s.Backend, Name: s.Name, Address: s.Address})
 		}
 		into := &merged[i]
+		into.Unlisted = max(into.Unlisted, s.Unlisted)
 		into.Services = slices.Compact(slices.Sorted(slices.Values(slices.Concat(into.Services, s.Services))))
 		for _, at := range s.Nodes {
 			if !slices.ContainsFunc(into.Nodes, func(other control.ServerAt) bool { return other.Node == at.Node }) {

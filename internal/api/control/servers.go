@@ -25,6 +25,8 @@ type Server struct {
 	Address     string     `json:"address,omitempty"`
 	Connections int        `json:"connections"` // from all nodes
 	Nodes       []ServerAt `json:"nodes"`
+	// Unlisted is how many servers of its backend are beyond the limit of 4,096. Only the first server of a backend has it.
+	Unlisted int `json:"unlisted,omitempty"`
 }
 
 // ServerAt is a server as one node has it.
