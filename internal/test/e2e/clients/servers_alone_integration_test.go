@@ -56,7 +56,7 @@ func TestServicesFollowTheirServers(t *testing.T) {
 
 			l.pauseServers()
 			l.loseBeijingsServers(refusal, 1600*time.Millisecond, min(2500*time.Millisecond, refusalLimit))
-			l.loseBeijingsServers(silence, 3850*time.Millisecond, silenceLimit)
+			l.loseBeijingsServers(silence, 3900*time.Millisecond, silenceLimit)
 			l.loseAllServers(refusal)
 			l.loseAllServers(silence)
 			l.keepOnlyBeijingsNodesAndShanghaisServers()
