@@ -51,6 +51,12 @@ type Result struct {
 
 	// NoProxy is set, with a failure, when a proxy has not answered at all.
 	NoProxy bool `json:"-"`
+	// Stalled is set, with NoProxy, when a proxy has left its clients waiting for too long. The check is then down, whatever its rules
+	// say, until the proxy answers and no longer stalls.
+	Stalled bool `json:"-"`
+	// LostView is set when a proxy takes its clients, but its statistics cannot be read. The result repeats the last reading, and
+	// the check is reported as Blind.
+	LostView bool `json:"-"`
 
 	// Servers, if set, is the servers behind a proxy.
 	Servers *ProxyServers `json:"-"`

@@ -23,6 +23,9 @@
 // A probe may name a process (Result.PID). When that exits, the check is probed at once. If the probe fails, the
 // Event says Exited, while the state still follows Fall.
 //
+// A proxy that leaves its clients waiting is down without waiting for Fall (Result.Stalled). One that takes them
+// keeps its state while its statistics are lost (Result.LostView). Target.Clients shows which is the case.
+//
 // A stall of the process is not a failure of the target: when the scheduler wakes far too late, it
 // discards the failures of probes in flight and repeats them at once. It does so at most three times in a
 // row for one check, so that an overloaded host still detects failures.

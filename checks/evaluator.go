@@ -16,7 +16,8 @@ type evaluator struct {
 	usesBackups  bool   // the last conclusive result had only backup servers
 	foundFailing bool   // the last conclusive result had servers that fail their checks
 	unanswered   int    // how many results in a row have found no proxy
-	blindReason  string // why this host cannot probe
+	foundStalled bool   // the proxy has stalled, and has not recovered
+	blindReason  string // why this host cannot probe; empty if it can
 	detail       string // from the last result, or the last counts that had one
 
 	foundClientFailures *ClientFailures // from the last result
@@ -87,7 +88,8 @@ func (e *evaluator) setCriteria(c criteria) {
 
 func (e *evaluator) observe(res Result) {
 	e.maintenance = res.Maintenance
-	e.blind = res.Blind
+	e.blind = res.Blind || res.LostView
+	e.blindReason = ""
 	if res.Blind { // no evidence: keep the previous state
 		e.blindReason = res.Detail
 		return
@@ -109,6 +111,7 @@ func (e *evaluator) observe(res Result) {
 		e.foundIdle = res.MayHang
 		e.usesBackups = res.OnBackups
 		e.foundFailing = res.ServersFailing
+		e.foundStalled = res.Stalled || (e.foundStalled && res.NoProxy)
 		e.unanswered++
 		if !res.NoProxy {
 			e.unanswered = 0
@@ -165,7 +168,7 @@ func (e *evaluator) decide() {
 	switch {
 	case e.criteria.passive:
 		e.state = e.rate.state
-	case e.rate != nil && e.rate.state == Down:
+	case e.foundStalled, e.rate != nil && e.rate.state == Down:
 		e.state = Down
 	default:
 		e.state = e.base.current()
@@ -180,7 +183,7 @@ func (e *evaluator) decide() {
 		e.clientFailures = e.foundClientFailures
 	}
 	e.exited = e.state == Up && e.programIsGone
-	isUnanswered := e.unanswered >= max(1, e.criteria.fall)
+	isUnanswered := e.foundStalled || e.unanswered >= max(1, e.criteria.fall)
 	isRising := e.lacksProgram && e.base.streak() > 0 // A program's return is reported with the check's.
 	e.lacksProgram = e.programIsGone || (e.state == Down && (isUnanswered || isRising))
 }
@@ -193,10 +196,12 @@ func (e *evaluator) needsFastInterval() bool {
 
 func (e *evaluator) why() string {
 	switch {
-	case e.blind:
+	case e.blindReason != "":
 		return joined("this host cannot probe, and the state is unchanged: "+e.blindReason, e.detail)
 	case e.criteria.passive:
 		return joined(e.rate.sentence(), e.detail)
+	case e.foundStalled, e.blind:
+		return e.detail
 	case e.state == Down && e.base.current() != Down:
 		return joined(e.rate.sentence(), "last: "+e.detail)
 	case e.base.sentence() != "":

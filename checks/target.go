@@ -38,6 +38,8 @@ type Target struct {
 	VRF string // VRF in which a command runs; the types that open sockets use Device instead
 
 	ProxyProtocol byte // version of the PROXY header that begins each TCP connection; 0 for none
+
+	Clients ClientPorts // where the clients of the check's services arrive; nil if that is unknown
 }
 
 // checked returns t with its literal address parsed, so that each probe need not parse it again. It returns an

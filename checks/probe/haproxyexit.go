@@ -20,6 +20,7 @@ import (
 // haproxyWorker is the sender of an answer at the runtime socket. The zero value means that there was no answer yet.
 type haproxyWorker struct {
 	pid     int
+	uid     uint32
 	unknown string // why the kernel has not given a PID
 }
 
@@ -83,6 +84,6 @@ func parseSender(control []byte) haproxyWorker {
 	case sender.Pid == 0:
 		return haproxyWorker{unknown: "HAProxy runs outside rhid's PID namespace"}
 	default:
-		return haproxyWorker{pid: int(sender.Pid)}
+		return haproxyWorker{pid: int(sender.Pid), uid: sender.Uid}
 	}
 }

@@ -123,6 +123,8 @@ type haproxyProbe struct {
 	backends  []haproxyPortBackend       // of the latest reading
 	histories map[string]*backendHistory // by backend
 	failures  *checks.ClientFailures
+
+	silence *silenceWatch // nil without a socket, or without the services' ports
 }
 
 type haproxyReading struct {
@@ -157,16 +159,63 @@ func (o *haproxyOptions) newProbe(t checks.Target) (*haproxyProbe, error) {
 		r.frontend = o.Backend
 	}
 	r.readsPorts = o.Server == ""
-	return &haproxyProbe{haproxyReader: r, haproxyOptions: o, histories: map[string]*backendHistory{}}, nil
+	p := &haproxyProbe{haproxyReader: r, haproxyOptions: o, histories: map[string]*backendHistory{}}
+	if o.Socket != "" && t.Clients != nil {
+		p.silence = newSilenceWatch(t.Clients)
+	}
+	return p, nil
 }
 
 func (p *haproxyProbe) Probe(ctx context.Context) checks.Result {
-	res := p.evaluate(ctx)
+	res := p.evaluateWithAcceptQueue(ctx)
 	p.failing = !res.OK
-	if p.WatchExit {
+	switch {
+	case !p.WatchExit:
+		res.PID = 0
+	case !res.LostView:
 		p.nameWorker(&res)
 	}
 	return res
+}
+
+// evaluateWithAcceptQueue adds the second sign to the statistics; see haproxysilence.go.
+func (p *haproxyProbe) evaluateWithAcceptQueue(ctx context.Context) checks.Result {
+	if p.silence == nil {
+		return p.evaluate(ctx)
+	}
+	firstSample := p.silence.beginProbe()
+	res := p.evaluate(ctx)
+	firstSample.Stop()
+	if res.NoProxy || res.MayHang {
+		return p.silence.unanswered(res, p.haproxyReader.Socket)
+	}
+	return p.silence.answered(res, p.worker, loadOf(p.backends))
+}
+
+// Watch implements checks.Holder. The callback gets the failure of a proxy that has stalled.
+func (p *haproxyProbe) Watch(stalled func(checks.Result)) {
+	if p.silence != nil {
+		p.silence.setReport(stalled)
+	}
+}
+
+// Inherit implements checks.Holder. Without it, a reload of rhid would move a service whose statistics are lost.
+func (p *haproxyProbe) Inherit(from checks.Holder) {
+	old, isHAProxy := from.(*haproxyProbe)
+	if !isHAProxy || old.silence == nil || p.silence == nil {
+		from.Release()
+		return
+	}
+	old.silence.setPorts(p.silence.ports)
+	p.silence.release()
+	p.silence = old.silence
+}
+
+// Release implements checks.Holder.
+func (p *haproxyProbe) Release() {
+	if p.silence != nil {
+		p.silence.release()
+	}
 }
 
 func (p *haproxyProbe) evaluate(ctx context.Context) checks.Result {

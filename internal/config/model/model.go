@@ -14,7 +14,9 @@ import (
 	"rhid/announce"
 	"rhid/announce/kernel/readback"
 	"rhid/checks"
+	"rhid/checks/host"
 	"rhid/internal/config"
+	"rhid/internal/sys/hostnet"
 	"rhid/internal/sys/vrf"
 	"rhid/services"
 )
@@ -54,6 +56,8 @@ type Model struct {
 
 	groupMembers map[string][]string      // services and parts, by group
 	fingerprints map[*config.Check]string // cached, because thousands of services may share a check
+	clientPorts  map[*config.Check]*host.ClientPorts
+	host         *hostnet.View // It is shared by clientPorts.
 }
 
 // Extra is what a node's model depends on besides the configuration.
@@ -107,9 +111,10 @@ func New(cfg *config.Config, node string, extra Extra) (*Model, error) {
 	m := &Model{
 		Config: cfg, Digest: cfg.Written.Digest, Self: *self, Nodes: cfg.DecisionNodes(), MinNeighbours: max(1, site.MinNeighbours),
 		decide: cfg.DecisionServices(), at: map[string]int{}, extra: extra,
-		fingerprints: map[*config.Check]string{},
+		fingerprints: map[*config.Check]string{}, clientPorts: map[*config.Check]*host.ClientPorts{},
 	}
 	m.VRF = vrf.Name(config.VRFDevice(self.VRF, cfg.VRF))
+	m.host = hostnet.NewView(m.VRF)
 	if m.VRF != "" && extra.dryRun == nil {
 		m.layout = vrf.ReadLayout()
 	}
@@ -168,6 +173,7 @@ func (m *Model) addChecks(s *Service, specs map[string]bool) error {
 	s.Term, s.Pool = m.compositionOf(s.Conf)
 	s.ids = map[string][]string{}
 	for _, leaf := range m.Config.Leaves(s.Conf) {
+		m.addClientPorts(leaf.Check, s.Conf)
 		for _, t := range leaf.Targets {
 			spec, err := m.newSpec(leaf.Name, leaf.Check, t, s.Name)
 			if err != nil {

@@ -23,7 +23,8 @@ type recipe struct {
 	vrf     string
 	id      string // ID of the resulting spec
 
-	fingerprint string // of check
+	fingerprint string             // of check
+	clients     checks.ClientPorts // nil unless a service uses the check to judge its proxy
 }
 
 func (m *Model) newSpec(name string, c *config.Check, target, service string) (checks.Spec, error) {
@@ -36,10 +37,24 @@ func (m *Model) newSpec(name string, c *config.Check, target, service string) (c
 		m.fingerprints[c] = c.Fingerprint()
 	}
 	r.fingerprint = m.fingerprints[c]
+	if ports := m.clientPorts[c]; ports != nil {
+		r.clients = ports
+	}
 	spec, err := r.make(m.extra.Lacking)
 	r.id = spec.ID
 	m.recipes = append(m.recipes, r)
 	return spec, err
+}
+
+// addClientPorts tells a check of this host's HAProxy where the clients of one of its services arrive.
+func (m *Model) addClientPorts(c *config.Check, s *config.Service) {
+	if c.Type != "haproxy" || c.Invert {
+		return
+	}
+	if m.clientPorts[c] == nil {
+		m.clientPorts[c] = host.NewClientPorts(m.host)
+	}
+	m.clientPorts[c].AddService(s.VIPs, s.Ports, s.KeepConnections)
 }
 
 // vrfOfTarget returns the VRF in which a check probes its target. Unless the check sets one, a target on this host is
@@ -74,6 +89,7 @@ func (r *recipe) make(allowMissingFiles bool) (checks.Spec, error) {
 		return checks.Spec{}, err
 	}
 	t.Device = cmp.Or(t.Device, r.vrf)
+	t.Clients = r.clients
 	if r.target != "" || c.VRF != "" { // without either, it is unknown where a command connects to
 		t.VRF = r.vrf
 	}

@@ -39,6 +39,7 @@ func (m diagMessage) cookie() uint64         { return binary.NativeEndian.Uint64
 func (m diagMessage) timerMillis() uint32    { return binary.NativeEndian.Uint32(m[52:]) }
 func (m diagMessage) receiveQueue() uint32   { return binary.NativeEndian.Uint32(m[56:]) }
 func (m diagMessage) sendQueue() uint32      { return binary.NativeEndian.Uint32(m[60:]) }
+func (m diagMessage) uid() uint32            { return binary.NativeEndian.Uint32(m[64:]) }
 func (m diagMessage) inode() uint32          { return binary.NativeEndian.Uint32(m[68:]) }
 
 func (m diagMessage) attribute(kind uint16) []byte { return nlattr.Find(m[messageSize:], kind) }
@@ -60,6 +61,7 @@ func parse(m diagMessage) (s Socket, ok bool) {
 	s.Remote = m.remote()
 	s.Interface = int(m.interfaceIndex())
 	s.Owned = m.inode() != 0
+	s.Owner = m.uid()
 	s.Unread = int(m.receiveQueue())
 	s.Backlog = int(m.sendQueue())
 	s.QueueFull = s.State == Listening && s.Unread > s.Backlog

@@ -41,6 +41,7 @@ type Socket struct {
 	Unread        int  // bytes, or the connections in a listener's accept queue
 	Backlog       int  // of a listener
 
+	Owner  uint32 // the user ID of the process that has made or accepted it, if it is Owned
 	Cgroup uint64 // the control group of the process that made the socket or its listener; 0 before Linux 5.7
 
 	SinceSent, SinceReceived time.Duration // time since the last data; only SearchTCP sets them

@@ -45,14 +45,19 @@ listen web
 
 func startPairWithOnlyFacts(t *testing.T) *pair {
 	t.Helper()
+	return startPairWithFiles(t, onlyFacts, onlyFactsHAProxy)
+}
+
+func startPairWithFiles(t *testing.T, rhidFile, proxyFile string, proxyFlags ...string) *pair {
+	t.Helper()
 	p := newPair(t, labcluster.Start(t, "testdata/clients.clab.yml", "lb-1", "lb-2"), "router")
 	gossipKey := p.lb1.Must("sh", "-c", "head -c 32 /dev/urandom | base64")
 	for _, n := range p.hosts() {
-		n.WriteFile(configFile, onlyFacts)
+		n.WriteFile(configFile, rhidFile)
 		n.WriteFile("/var/lib/rhid/gossip.keys", gossipKey)
 		n.Must("chmod", "600", "/var/lib/rhid/gossip.keys")
-		n.WriteFile("/etc/haproxy/haproxy.cfg", onlyFactsHAProxy)
-		n.Must("haproxy", "-D", "-f", "/etc/haproxy/haproxy.cfg")
+		n.WriteFile("/etc/haproxy/haproxy.cfg", proxyFile)
+		n.Must(append([]string{"haproxy", "-D", "-f", "/etc/haproxy/haproxy.cfg"}, proxyFlags...)...)
 	}
 	p.router.WriteFile("/tmp/router.conf", p.lb1.Rhid("config", "router", configFile))
 	p.router.Must("vtysh", "-f", "/tmp/router.conf")

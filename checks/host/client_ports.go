@@ -1,0 +1,93 @@
+package host
+
+import (
+	"net/netip"
+	"slices"
+	"time"
+
+	"rhid/checks"
+	"rhid/internal/sys/hostnet"
+	"rhid/internal/sys/sockets"
+)
+
+// ClientPorts implements checks.ClientPorts. Its services must be added before the check runs.
+type ClientPorts struct {
+	view *hostnet.View
+
+	ports             []hostnet.Port // The number 0 stands for the listeners that are bound to the VIP itself.
+	resetsConnections bool
+}
+
+// NewClientPorts returns the ports of no service. Checks that share a view also share its readings of the listeners.
+func NewClientPorts(view *hostnet.View) *ClientPorts { return &ClientPorts{view: view} }
+
+// AddService adds the ports of a service. One without VIPs has its listeners at any address.
+func (c *ClientPorts) AddService(vips []netip.Prefix, ports []int, keepsConnections bool) {
+	c.resetsConnections = c.resetsConnections || !keepsConnections
+	switch {
+	case len(vips) == 0 && len(ports) > 0:
+		vips = []netip.Prefix{netip.PrefixFrom(netip.IPv4Unspecified(), 0), netip.PrefixFrom(netip.IPv6Unspecified(), 0)}
+	case len(ports) == 0:
+		ports = []int{0}
+	}
+	for _, vip := range vips {
+		for _, number := range ports {
+			c.ports = append(c.ports, hostnet.Port{VIP: vip, Number: uint16(number)}) //nolint:gosec // validated
+		}
+	}
+}
+
+// KeepsConnections implements checks.ClientPorts.
+func (c *ClientPorts) KeepsConnections() bool { return !c.resetsConnections }
+
+// Queue implements checks.ClientPorts. A port counts as having a listener if it has one at some VIP.
+func (c *ClientPorts) Queue(notBefore time.Time) (waiting int, listens bool) {
+	all := c.view.Listeners(hostnet.Since(notBefore))
+	hasListener := map[uint16]bool{}
+	counted := map[sockets.Socket]bool{} // A listener at the wildcard address serves every VIP.
+	for _, port := range c.ports {
+		listeners := listenersAt(all, port)
+		hasListener[port.Number] = hasListener[port.Number] || len(listeners) > 0
+		for _, listener := range listeners {
+			if !counted[listener] {
+				counted[listener] = true
+				waiting += listener.Unread
+			}
+		}
+	}
+	lacksListener := func(port hostnet.Port) bool { return !hasListener[port.Number] }
+	return waiting, len(c.ports) > 0 && !slices.ContainsFunc(c.ports, lacksListener)
+}
+
+func listenersAt(all *hostnet.Listeners, port hostnet.Port) (found []sockets.Socket) {
+	if port.Number != 0 {
+		return all.At(port)
+	}
+	for _, number := range all.TCP.Ports() {
+		for _, listener := range all.At(hostnet.Port{VIP: port.VIP, Number: number}) {
+			if !listener.Local.Addr().IsUnspecified() {
+				found = append(found, listener)
+			}
+		}
+	}
+	return found
+}
+
+// FindClient implements checks.ClientPorts. It prefers an open connection, and finds none if the kernel does not list the sockets.
+func (c *ClientPorts) FindClient() (client checks.Client, found bool) {
+	listeners := c.view.Listeners(hostnet.Within(time.Second))
+	isClient := func(s sockets.Socket) bool {
+		isAtListener := len(listeners.TCP.OnPort(s.Local.Port())) > 0
+		return isAtListener && slices.ContainsFunc(c.ports, func(port hostnet.Port) bool {
+			return port.VIP.Contains(s.Local.Addr()) && (port.Number == 0 || port.Number == s.Local.Port())
+		})
+	}
+	_ = sockets.SearchTCP(sockets.Connected|sockets.Closed, 0, func(s sockets.Socket) bool {
+		if (s.Owned || s.State == sockets.Closed) && isClient(s) {
+			client = checks.Client{IsOpen: s.Owned, Owner: s.Owner}
+			found = true
+		}
+		return !client.IsOpen
+	})
+	return client, found
+}
