@@ -210,7 +210,8 @@ func TestHAProxyStallsOfUnderASecondMoveNothing(t *testing.T) {
 
 func TestHAProxyReloadsUnderLoadMoveNothing(t *testing.T) {
 	p := startPairWithMaster(t, true)
-	client := p.newConnections(firstPort, 2000)
+	const perSecond, atOnce = 2000, 200 // Without a limit, a slow machine would drown in its own clients.
+	client := p.client.ProbeAtMost(firstPort, time.Second/perSecond, atOnce)
 	began := time.Now()
 	for range 20 {
 		p.reloadProxy(p.lb1)
@@ -218,6 +219,9 @@ func TestHAProxyReloadsUnderLoadMoveNothing(t *testing.T) {
 	}
 	result := client.Stop()
 	t.Logf("%.0f new connections a second: %+v", float64(result.OK+result.Failed)/time.Since(began).Seconds(), result)
+	if result.OK < 100*result.Failed || result.OK == 0 {
+		t.Error("the proxy has not served the load")
+	}
 	p.observe(failedChecks)
 	p.wantNoMove()
 }
