@@ -10,6 +10,10 @@ import (
 
 // This file watches the process that a probe has named in Result.PID. Its exit is only a reason to probe at once, because a
 // reload ends processes too. If that probe fails, the check reports Exited, and does not wait for fall.
+//
+// The kernel reports an exit only after it has closed the process's sockets, which takes up to a second for a large proxy. Its
+// listeners close last, so a probe gets neither an answer nor a refusal meanwhile. While a probe waits, the Runner therefore
+// also asks whether the process has been killed.
 
 const (
 	// quickInterval is the time between the probes that follow an exit. They show that the program is gone, and then that it is back.
@@ -18,6 +22,8 @@ const (
 	quickIntervalPerCheck = time.Millisecond
 	// quickProbingTime is how long they go on at most.
 	quickProbingTime = 5 * time.Second
+	// killCheckInterval is how long a probe waits before each look at the process. A running proxy answers sooner.
+	killCheckInterval = 25 * time.Millisecond
 )
 
 // exitWatch is a check's watch of a process.
@@ -26,6 +32,12 @@ type exitWatch struct {
 	stop     func()    // nil if that process cannot be watched
 	failure  string    // why it cannot
 	exitedAt time.Time // when the last process exited; zero once another is watched
+	killed   int       // that process, if it was found killed before its exit
+}
+
+// isKilled reports whether a probe has named the process that was killed. It does if the kernel ends its connection.
+func (w *exitWatch) isKilled(pid int, now time.Time) bool {
+	return pid != 0 && pid == w.killed && w.isRecent(now)
 }
 
 func (w *exitWatch) release() {
@@ -50,7 +62,7 @@ func (w *exitWatch) isRecent(now time.Time) bool {
 func (e *entry) noteExit(res Result, now time.Time) (changed bool) {
 	wasGone := e.judge.programIsGone
 	switch {
-	case res.OK || res.PID != 0:
+	case res.OK || (res.PID != 0 && !e.exit.isKilled(res.PID, now)):
 		e.judge.programIsGone = false
 	case e.exit.isRecent(now) && !res.Blind && res.Cause != CauseTimeout:
 		e.judge.programIsGone = true
@@ -60,7 +72,7 @@ func (e *entry) noteExit(res Result, now time.Time) (changed bool) {
 
 // watchProcess moves a check's watch to a process, or ends it if pid is 0. A watch that has failed is tried again.
 func (r *Runner) watchProcess(e *entry, pid int, now time.Time) {
-	if pid == e.exit.pid && e.exit.failure == "" {
+	if (pid == e.exit.pid && e.exit.failure == "") || e.exit.isKilled(pid, now) {
 		return
 	}
 	hadFailed := e.exit.failure != ""
@@ -93,5 +105,44 @@ func (r *Runner) processExited(e *entry, pid int) {
 		e.exit = exitWatch{exitedAt: now}
 		e.next = now
 		r.reschedule(e)
+	})
+}
+
+// watchForKill looks at a check's process for as long as a probe is in flight. The caller ends that with stop.
+func (r *Runner) watchForKill(inFlight *run) (stop func()) {
+	watch := inFlight.entry.exit
+	if watch.stop == nil {
+		return func() {}
+	}
+	ended := make(chan struct{})
+	timer := time.AfterFunc(killCheckInterval, func() {
+		for !procexit.IsKilled(watch.pid) {
+			select {
+			case <-ended:
+				return
+			case <-time.After(killCheckInterval):
+			}
+		}
+		r.processKilled(inFlight, watch.pid)
+	})
+	return func() {
+		timer.Stop()
+		close(ended)
+	}
+}
+
+// processKilled records a failure in place of a probe that still waits for the killed process.
+func (r *Runner) processKilled(inFlight *run, pid int) {
+	r.locked(func(now time.Time) {
+		e := inFlight.entry
+		if e == nil || e.run != inFlight || inFlight.void || e.exit.pid != pid || r.ctx.Err() != nil {
+			return
+		}
+		e.exit.release()
+		e.exit = exitWatch{exitedAt: now, killed: pid}
+		res := Failf(CauseRefused, "process %d has been killed", pid).Result("")
+		res.NoProxy = true
+		res.setTimes(inFlight.start)
+		r.recordProbe(e, res, now)
 	})
 }

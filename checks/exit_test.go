@@ -9,6 +9,10 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"golang.org/x/sys/unix"
+
+	"rhid/checks/internal/procexit"
 )
 
 // watchedProgram is a prober whose result names a real process.
@@ -66,6 +70,18 @@ func watchProgram(t *testing.T, running Result) (*Runner, *watchedProgram) {
 		}
 	}
 	update()
+	runUntilCleanup(t, r)
+	wantEvent(t, r, Up, false)
+	spec.Timing.Interval = 1000 * time.Hour
+	update()
+	for isProbing := true; isProbing; runtime.Gosched() {
+		r.locked(func(time.Time) { isProbing = r.entries[spec.ID].run != nil })
+	}
+	return r, program
+}
+
+func runUntilCleanup(t *testing.T, r *Runner) {
+	t.Helper()
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
@@ -74,13 +90,6 @@ func watchProgram(t *testing.T, running Result) (*Runner, *watchedProgram) {
 		}
 	}()
 	t.Cleanup(func() { <-done })
-	wantEvent(t, r, Up, false)
-	spec.Timing.Interval = 1000 * time.Hour
-	update()
-	for isProbing := true; isProbing; runtime.Gosched() {
-		r.locked(func(time.Time) { isProbing = r.entries[spec.ID].run != nil })
-	}
-	return r, program
 }
 
 func wantEvent(t *testing.T, r *Runner, state State, exited bool) {
@@ -154,4 +163,59 @@ func TestProxyThatHangsIsReportedWhileTheCheckIsDown(t *testing.T) {
 			t.Errorf("step %d: the check is %v, and its program is gone: %v; want %+v", i, e.state, e.lacksProgram, step)
 		}
 	}
+}
+
+// unansweredProgram is a prober whose probes wait until the test gives them a result.
+type unansweredProgram struct {
+	results chan Result
+}
+
+func (p *unansweredProgram) Probe(ctx context.Context) Result {
+	select {
+	case res := <-p.results:
+		return res
+	case <-ctx.Done():
+		return Result{Cause: CauseTimeout}
+	}
+}
+
+// The process stays at its exit for as long as the test needs, as a large proxy does while the kernel closes its sockets.
+func TestKillIsReportedBeforeTheExit(t *testing.T) {
+	runtime.LockOSThread() // Only the thread that has attached to a process may trace it.
+	defer runtime.UnlockOSThread()
+	running, kill := startSleeper(t)
+	if _, _, errno := unix.Syscall6(unix.SYS_PTRACE, unix.PTRACE_SEIZE, uintptr(running.PID), 0, unix.PTRACE_O_TRACEEXIT, 0, 0); errno != 0 {
+		t.Fatalf("tracing the process: %v", errno)
+	}
+	defer unix.PtraceDetach(running.PID) //nolint:errcheck // It fails only if the test has.
+
+	program := &unansweredProgram{results: make(chan Result)}
+	r := NewRunner(slog.New(slog.DiscardHandler), RunnerOptions{})
+	timing := Timing{Interval: 10 * time.Millisecond, Timeout: time.Hour, Rise: 1, Fall: 1000}
+	if err := r.Update([]Spec{{ID: "proxy", Prober: program, Timing: timing}}); err != nil {
+		t.Fatal(err)
+	}
+	runUntilCleanup(t, r)
+	program.results <- running
+	wantEvent(t, r, Up, false)
+
+	kill()
+	wantEvent(t, r, Up, true)
+	stop, err := procexit.Watch(running.PID, func() {})
+	if err != nil {
+		t.Fatalf("the process must not have exited yet: %v", err)
+	}
+	stop()
+
+	for range 3 { // The kernel resets the connections of the probes, which still name the process.
+		program.results <- Result{Cause: CauseNetwork, PID: running.PID}
+	}
+	select {
+	case e := <-r.Events():
+		t.Fatalf("got %+v, want no event", e)
+	default:
+	}
+	successor, _ := startSleeper(t)
+	program.results <- successor
+	wantEvent(t, r, Up, false)
 }

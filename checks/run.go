@@ -142,8 +142,10 @@ func (r *Runner) launch(ctx context.Context, e *entry, together *tick.Tick, now 
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	inFlight := &run{entry: e, start: now, giveUp: now.Add(timeout + grace(timeout)), cancel: cancel}
 	e.run = inFlight
+	stopWatching := r.watchForKill(inFlight)
 	r.probes.Go(func() {
 		defer cancel()
+		defer stopWatching()
 		res := r.probeRecovering(ctx, p)
 		if !res.OK && !res.Blind && r.opts.FirewallReloading != nil && r.opts.FirewallReloading() {
 			res = Blindf("this host's firewall is being reloaded (%s)", res.Detail).Result("")
