@@ -41,6 +41,7 @@ type failoverBench struct {
 	health, service *lab.Server // on the primary
 	random          *rand.Rand
 	connectEvery    time.Duration // in measureOutage
+	addressChanges  int           // of the client
 }
 
 // measureFailovers runs one fault at a time. Each deployment recovers during the turns of the others.
@@ -115,7 +116,7 @@ func startFailoverBench(t *testing.T, s settings) *failoverBench {
 	if s.HAProxy {
 		for _, node := range []*lab.Node{b.primary, b.Node("standby")} {
 			node.Serve(serverAddress)
-			startProxy(t, node)
+			startProxy(t, node, serverAddress)
 		}
 	} else {
 		b.health = b.primary.Serve(healthAddress)

@@ -11,11 +11,15 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/text/language"
+	"golang.org/x/text/message"
+
 	"rhid/internal/test/lab"
 	"rhid/internal/test/perf/figures"
 )
 
 // headlineRuns is large because the moment of a fault between two health checks spreads each outage over a second.
+// RHID_RUNS replaces it.
 const headlineRuns = 30
 
 // slowestEvent separates a failover on an event from one by the health check, which needs at least 2 s.
@@ -35,50 +39,76 @@ type headlineFault struct {
 	// isEvent means that the kernel tells each program of the fault. keepalived can start without getting those events, and its figure
 	// would then be that of its health check.
 	isEvent bool
+	// keepsConnections adds keep_connections to rhid's file.
+	keepsConnections bool
+	// terminals is the number of idle connections that the proxy holds.
+	terminals int
 }
 
-var headlineFaults = []headlineFault{
-	{"HAProxy is killed", (*failoverBench).killProxy, time.Millisecond, true},
-	{"HAProxy hangs", (*failoverBench).freezeProxy, probeInterval, false},
-	{"the host goes silent", (*failoverBench).silenceHost, probeInterval, false},
-	{"the host's firewall drops the VIP", (*failoverBench).dropVIP, probeInterval, false},
+func headlineFaults(terminals int) []headlineFault {
+	crowded := message.NewPrinter(language.English).Sprintf("HAProxy is killed with %d terminals", terminals)
+	return []headlineFault{
+		{name: "HAProxy is killed", inject: (*failoverBench).killProxy, every: time.Millisecond, isEvent: true},
+		{name: crowded, inject: (*failoverBench).killProxy, every: probeInterval, isEvent: true, terminals: terminals},
+		{name: "HAProxy hangs", inject: (*failoverBench).freezeProxy, every: probeInterval},
+		{name: "HAProxy hangs, and rhid has `keep_connections`", inject: (*failoverBench).freezeProxy, every: probeInterval, keepsConnections: true},
+		{name: "the host goes silent", inject: (*failoverBench).silenceHost, every: probeInterval},
+		{name: "the host's firewall drops the VIP", inject: (*failoverBench).dropVIP, every: probeInterval},
+	}
 }
 
 // TestHeadline measures the README's table. Each cell has its own network, and all run at once, under the same load.
+// The cells with terminals follow one by one, because each keeps a core busy.
 func TestHeadline(t *testing.T) {
 	environment := describeEnvironment(t)
-	cells := make([][]string, len(headlineFaults))
+	runs := countRuns(t, headlineRuns)
+	faults := headlineFaults(terminalCount(t))
+	cells := make([][]string, len(faults))
 	var running sync.WaitGroup
-	for row, fault := range headlineFaults {
+	var later []func()
+	for row, fault := range faults {
 		cells[row] = make([]string, len(headlineContenders))
 		for column, contender := range headlineContenders {
-			running.Go(func() {
-				t.Run(fmt.Sprintf("%d-%d", row, column), func(t *testing.T) { cells[row][column] = repeatFault(t, contender, fault).meanSummary() })
-			})
+			measure := func() {
+				t.Run(fmt.Sprintf("%d-%d", row, column), func(t *testing.T) {
+					cells[row][column] = repeatFault(t, contender, fault, runs).meanSummary()
+				})
+			}
+			if fault.terminals > 0 {
+				later = append(later, measure)
+			} else {
+				running.Go(measure)
+			}
 		}
 	}
 	running.Wait()
+	for _, measure := range later {
+		measure()
+	}
 	if t.Failed() {
 		return
 	}
 	var table strings.Builder
-	fmt.Fprintf(&table, "Each cell is the mean outage of %d faults, with its 95 %% confidence interval.\n\n| fault |", headlineRuns)
+	fmt.Fprintf(&table, "Each cell is the mean outage of %d faults, with its 95 %% confidence interval.\n\n| fault |", runs)
 	for _, contender := range headlineContenders {
 		fmt.Fprintf(&table, " %s |", contender.Name)
 	}
 	fmt.Fprintf(&table, "\n|---|%s\n", strings.Repeat("---|", len(headlineContenders)))
-	for row, fault := range headlineFaults {
+	for row, fault := range faults {
 		fmt.Fprintf(&table, "| %s | %s |\n", fault.name, strings.Join(cells[row], " | "))
 	}
 	figures.Publish(t, "headline", table.String()+"\n"+environment)
 }
 
-func repeatFault(t *testing.T, contender settings, fault headlineFault) (outages samples) {
+func repeatFault(t *testing.T, contender settings, fault headlineFault, runs int) (outages samples) {
 	t.Helper()
+	contender.KeepConnections = fault.keepsConnections
 	b := startFailoverBench(t, contender)
 	b.connectEvery = fault.every
-	for len(outages) < headlineRuns && !slices.Contains(outages, math.Inf(1)) {
+	for len(outages) < runs && !slices.Contains(outages, math.Inf(1)) {
+		disconnect := b.connectTerminals(t, fault.terminals)
 		outages = append(outages, b.measureOutage(t, func() func() { return fault.inject(b) }))
+		disconnect()
 		if outage := outages[len(outages)-1]; fault.isEvent && outage > slowestEvent.Seconds() {
 			t.Fatalf("%s: %s took %.1f s, so it has missed the event, and the comparison would be unfair", fault.name, contender.Name, outage)
 		}
@@ -87,9 +117,17 @@ func repeatFault(t *testing.T, contender settings, fault headlineFault) (outages
 	return outages
 }
 
-// meanSummary gives the mean of headlineRuns samples, and its confidence interval.
+// studentT returns the factor of a 95 % confidence interval for the mean of n samples. Beyond its table, it errs on the wide side.
+func studentT(n int) float64 {
+	byFreedom := []float64{
+		math.Inf(1), 12.71, 4.30, 3.18, 2.78, 2.57, 2.45, 2.36, 2.31, 2.26, 2.23, 2.20, 2.18, 2.16, 2.14,
+		2.13, 2.12, 2.11, 2.10, 2.09, 2.09, 2.08, 2.07, 2.07, 2.06, 2.06, 2.06, 2.05, 2.05, 2.05,
+	}
+	return byFreedom[min(n, len(byFreedom))-1]
+}
+
+// meanSummary gives the mean of the samples, and its confidence interval.
 func (s samples) meanSummary() string {
-	const studentT = 2.05 // for 95 % and 29 degrees of freedom
 	if math.IsInf(s.Max(), 1) {
 		return "no failover"
 	}
@@ -101,7 +139,7 @@ func (s samples) meanSummary() string {
 	for _, value := range s {
 		variance += (value - mean) * (value - mean) / (n - 1)
 	}
-	margin := studentT * math.Sqrt(variance/n)
+	margin := studentT(len(s)) * math.Sqrt(variance/n)
 	if mean < 0.1 {
 		return fmt.Sprintf("%.3f ± %.3f s", mean, margin)
 	}
@@ -110,13 +148,14 @@ func (s samples) meanSummary() string {
 
 // initConfiguration returns what `rhid init` writes, with the benchmark's secrets. It shortens the hold-down and
 // turns damping off, because the faults repeat within seconds. Neither setting affects a failover.
-func initConfiguration(node *lab.Node) string {
+func initConfiguration(node *lab.Node, s settings) string {
 	node.Rhid(strings.Fields("init --dir /run/init --node primary=10.99.0.10,standby=10.99.0.11 --router 10.99.0.1 " +
 		"--router-asn 65000 --asn 65010 --service atm --vip 10.200.0.1 --port 9100 --haproxy 10.99.0.1:9101")...)
 	node.WriteFile("/etc/rhid/bgp.password", "benchmark\n")
 	node.Must("chmod", "600", "/etc/rhid/bgp.password")
 	return strings.NewReplacer(
 		"/var/lib/rhid/gossip.keys", "/etc/rhid/gossip.keys",
+		"# keep_connections: true", fmt.Sprint("keep_connections: ", s.KeepConnections),
 		"- name: atm\n", "- name: atm\n    failback: {delay: 1s}\n    damping: {penalty: 0}\n",
 	).Replace(node.Must("cat", "/run/init/rhid.yaml"))
 }

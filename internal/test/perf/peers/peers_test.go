@@ -47,11 +47,18 @@ var costContenders = []settings{
 	{Name: "ExaBGP", Program: exabgp, Checks: 10},
 }
 
-func TestPeers(t *testing.T) {
-	runs, err := strconv.Atoi(cmp.Or(os.Getenv("RHID_RUNS"), "3"))
+// countRuns returns how often each fault is repeated.
+func countRuns(t *testing.T, byDefault int) int {
+	t.Helper()
+	runs, err := strconv.Atoi(cmp.Or(os.Getenv("RHID_RUNS"), strconv.Itoa(byDefault)))
 	if err != nil || runs < 1 {
 		t.Fatalf("RHID_RUNS is %q; set it to a whole number of at least 1", os.Getenv("RHID_RUNS"))
 	}
+	return runs
+}
+
+func TestPeers(t *testing.T) {
+	runs := countRuns(t, 3)
 	environment := describeEnvironment(t)
 
 	var failovers []failoverResult

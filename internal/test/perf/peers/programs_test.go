@@ -126,7 +126,7 @@ func startProgram(t *testing.T, node *lab.Node, s settings) *lab.Proc {
 		return nil
 	}
 	if s.FromInit {
-		node.WriteFile(file, initConfiguration(node))
+		node.WriteFile(file, initConfiguration(node, s))
 	} else {
 		node.WriteFile(file, render(t, s.Program, s))
 	}

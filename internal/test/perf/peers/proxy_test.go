@@ -21,15 +21,16 @@ const serverAddress = "127.0.0.1:9101"
 func proxyFile(node *lab.Node) string { return fmt.Sprintf("/etc/proxy-%d.cfg", node.Pid()) }
 
 // startProxy starts HAProxy in master-worker mode, as its systemd unit does.
-func startProxy(t *testing.T, node *lab.Node) {
+func startProxy(t *testing.T, node *lab.Node, server string) {
 	t.Helper()
-	node.WriteFile(proxyFile(node), render(t, "proxy", serverAddress))
+	const spareClients = 150 // for the clients that measure, and keepalived's check
+	node.WriteFile(proxyFile(node), render(t, "proxy", map[string]any{"Server": server, "MaxClients": terminalCount(t) + spareClients}))
 	node.Start(haproxy, haproxy, "-f", proxyFile(node), "-W", "-db")
 }
 
 func (b *failoverBench) killProxy() (repair func()) {
 	b.primary.KillAll(haproxy)
-	return func() { startProxy(b.t, b.primary) }
+	return func() { startProxy(b.t, b.primary, serverAddress) }
 }
 
 func (b *failoverBench) freezeProxy() (repair func()) {
