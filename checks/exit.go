@@ -35,7 +35,7 @@ type exitWatch struct {
 	killed   int       // that process, if it was found killed before its exit
 }
 
-// isKilled reports whether a probe has named the process that was killed. It does if the kernel ends its connection.
+// isKilled reports whether a probe has named the process that was killed. That process still seems to run until its exit.
 func (w *exitWatch) isKilled(pid int, now time.Time) bool {
 	return pid != 0 && pid == w.killed && w.isRecent(now)
 }
@@ -62,7 +62,7 @@ func (w *exitWatch) isRecent(now time.Time) bool {
 func (e *entry) noteExit(res Result, now time.Time) (changed bool) {
 	wasGone := e.judge.programIsGone
 	switch {
-	case res.OK || (res.PID != 0 && !e.exit.isKilled(res.PID, now)):
+	case (res.OK || res.PID != 0) && !e.exit.isKilled(res.PID, now):
 		e.judge.programIsGone = false
 	case e.exit.isRecent(now) && !res.Blind && res.Cause != CauseTimeout:
 		e.judge.programIsGone = true

@@ -207,13 +207,15 @@ func TestKillIsReportedBeforeTheExit(t *testing.T) {
 	}
 	stop()
 
-	for range 3 { // The kernel resets the connections of the probes, which still name the process.
-		program.results <- Result{Cause: CauseNetwork, PID: running.PID}
-	}
-	select {
-	case e := <-r.Events():
-		t.Fatalf("got %+v, want no event", e)
-	default:
+	// The process still listens and uses CPU time, so further probes name it.
+	reset := Result{Cause: CauseNetwork, PID: running.PID}
+	for _, res := range []Result{reset, {OK: true, PID: running.PID}, reset, reset} {
+		program.results <- res
+		select {
+		case e := <-r.Events():
+			t.Fatalf("got %+v, want no event", e)
+		default:
+		}
 	}
 	successor, _ := startSleeper(t)
 	program.results <- successor
