@@ -45,30 +45,42 @@ type headlineFault struct {
 	terminals int
 }
 
-func headlineFaults(terminals int) []headlineFault {
-	crowded := message.NewPrinter(language.English).Sprintf("HAProxy is killed with %d terminals", terminals)
-	return []headlineFault{
-		{name: "HAProxy is killed", inject: (*failoverBench).killProxy, every: time.Millisecond, isEvent: true},
-		{name: crowded, inject: (*failoverBench).killProxy, every: probeInterval, isEvent: true, terminals: terminals},
-		{name: "HAProxy hangs", inject: (*failoverBench).freezeProxy, every: probeInterval},
-		{name: "HAProxy hangs, and rhid has `keep_connections`", inject: (*failoverBench).freezeProxy, every: probeInterval, keepsConnections: true},
-		{name: "the host goes silent", inject: (*failoverBench).silenceHost, every: probeInterval},
-		{name: "the host's firewall drops the VIP", inject: (*failoverBench).dropVIP, every: probeInterval},
-	}
+var headlineFaults = []headlineFault{
+	{name: "HAProxy is killed", inject: (*failoverBench).killProxy, every: time.Millisecond, isEvent: true},
+	{name: "HAProxy hangs", inject: (*failoverBench).freezeProxy, every: probeInterval},
+	{name: "the host goes silent", inject: (*failoverBench).silenceHost, every: probeInterval},
+	{name: "the host's firewall drops the VIP", inject: (*failoverBench).dropVIP, every: probeInterval},
 }
 
-// TestHeadline measures the README's table. Each cell has its own network, and all run at once, under the same load.
-// The cells with terminals follow one by one, because each keeps a core busy.
+// TestHeadline measures the README's table.
 func TestHeadline(t *testing.T) {
+	compareOutages(t, "headline", headlineContenders, headlineFaults)
+}
+
+// TestBusyProxy measures the faults of a proxy whose clients tell rhid more, or delay the kernel's report.
+// keepalived's adverts play no part in them, so one setting is enough.
+func TestBusyProxy(t *testing.T) {
+	terminals := terminalCount(t)
+	crowded := message.NewPrinter(language.English).Sprintf("HAProxy is killed with %d terminals", terminals)
+	compareOutages(t, "busy-proxy", headlineContenders[:2], []headlineFault{
+		{name: "HAProxy hangs", inject: (*failoverBench).freezeProxy, every: probeInterval},
+		{name: "HAProxy hangs, and rhid has `keep_connections`", inject: (*failoverBench).freezeProxy, every: probeInterval, keepsConnections: true},
+		{name: crowded, inject: (*failoverBench).killProxy, every: probeInterval, isEvent: true, terminals: terminals},
+	})
+}
+
+// compareOutages publishes a table of outages. Each cell has its own network, and all run at once, under the same load.
+// The cells with terminals follow one by one, because each keeps a core busy.
+func compareOutages(t *testing.T, section string, contenders []settings, faults []headlineFault) {
+	t.Helper()
 	environment := describeEnvironment(t)
 	runs := countRuns(t, headlineRuns)
-	faults := headlineFaults(terminalCount(t))
 	cells := make([][]string, len(faults))
 	var running sync.WaitGroup
 	var later []func()
 	for row, fault := range faults {
-		cells[row] = make([]string, len(headlineContenders))
-		for column, contender := range headlineContenders {
+		cells[row] = make([]string, len(contenders))
+		for column, contender := range contenders {
 			measure := func() {
 				t.Run(fmt.Sprintf("%d-%d", row, column), func(t *testing.T) {
 					cells[row][column] = repeatFault(t, contender, fault, runs).meanSummary()
@@ -90,14 +102,14 @@ func TestHeadline(t *testing.T) {
 	}
 	var table strings.Builder
 	fmt.Fprintf(&table, "Each cell is the mean outage of %d faults, with its 95 %% confidence interval.\n\n| fault |", runs)
-	for _, contender := range headlineContenders {
+	for _, contender := range contenders {
 		fmt.Fprintf(&table, " %s |", contender.Name)
 	}
-	fmt.Fprintf(&table, "\n|---|%s\n", strings.Repeat("---|", len(headlineContenders)))
+	fmt.Fprintf(&table, "\n|---|%s\n", strings.Repeat("---|", len(contenders)))
 	for row, fault := range faults {
 		fmt.Fprintf(&table, "| %s | %s |\n", fault.name, strings.Join(cells[row], " | "))
 	}
-	figures.Publish(t, "headline", table.String()+"\n"+environment)
+	figures.Publish(t, section, table.String()+"\n"+environment)
 }
 
 func repeatFault(t *testing.T, contender settings, fault headlineFault, runs int) (outages samples) {

@@ -33,6 +33,9 @@ const (
 
 const deadline = time.Minute
 
+// programFile is the configuration of the program under test.
+const programFile = "/etc/bench.conf"
+
 // settings are the input of a program's configuration template.
 type settings struct {
 	Name, Program   string
@@ -120,25 +123,24 @@ func (d *deployment) start(t *testing.T) {
 
 func startProgram(t *testing.T, node *lab.Node, s settings) *lab.Proc {
 	t.Helper()
-	const file = "/etc/bench.conf"
 	if s.HAProxy && s.Program == keepalived {
 		startTrackingKeepalived(t, node, s)
 		return nil
 	}
 	if s.FromInit {
-		node.WriteFile(file, initConfiguration(node, s))
+		node.WriteFile(programFile, initConfiguration(node, s))
 	} else {
-		node.WriteFile(file, render(t, s.Program, s))
+		node.WriteFile(programFile, render(t, s.Program, s))
 	}
 	switch s.Program {
 	case rhid:
-		return node.StartRhid(file, "--node", node.Name)
+		return node.StartRhid(programFile, "--node", node.Name)
 	case exabgp:
-		return node.Start(exabgp, "env", "exabgp_daemon_user=root", "exabgp_api_cli=false", "exabgp_log_level=WARNING", exabgp, file)
+		return node.Start(exabgp, "env", "exabgp_daemon_user=root", "exabgp_api_cli=false", "exabgp_log_level=WARNING", exabgp, programFile)
 	case keepalived:
-		return node.Start(keepalived, keepalived, "--vrrp", "--dont-fork", "--log-console", "--no-syslog", "--use-file", file)
+		return node.Start(keepalived, keepalived, "--vrrp", "--dont-fork", "--log-console", "--no-syslog", "--use-file", programFile)
 	default:
-		return node.Start(haproxy, haproxy, "-f", file)
+		return node.Start(haproxy, haproxy, "-f", programFile)
 	}
 }
 

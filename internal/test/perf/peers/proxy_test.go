@@ -35,7 +35,14 @@ func (b *failoverBench) killProxy() (repair func()) {
 
 func (b *failoverBench) freezeProxy() (repair func()) {
 	b.primary.Freeze(haproxy)
-	return func() { b.primary.Thaw(haproxy); b.failBack() }
+	return func() {
+		b.primary.Thaw(haproxy)
+		if b.Program == rhid { // It remembers a stall, and would give way sooner at the next one.
+			b.primary.StopRhid(b.daemon, deadline)
+			b.daemon = b.primary.StartRhid(programFile, "--node", b.primary.Name)
+		}
+		b.failBack()
+	}
 }
 
 // startTrackingKeepalived starts keepalived with vrrp_track_process. The kernel reports exits only in the machine's first network and
