@@ -64,7 +64,10 @@ func TestBusyProxy(t *testing.T) {
 	crowded := message.NewPrinter(language.English).Sprintf("HAProxy is killed with %d terminals", terminals)
 	compareOutages(t, "busy-proxy", headlineContenders[:2], []headlineFault{
 		{name: "HAProxy hangs", inject: (*failoverBench).freezeProxy, every: probeInterval},
-		{name: "HAProxy hangs, and rhid has `keep_connections`", inject: (*failoverBench).freezeProxy, every: probeInterval, keepsConnections: true},
+		{
+			name: "HAProxy hangs, and rhid has `keep_connections`", inject: (*failoverBench).freezeProxy, every: probeInterval,
+			keepsConnections: true,
+		},
 		{name: crowded, inject: (*failoverBench).killProxy, every: probeInterval, isEvent: true, terminals: terminals},
 	})
 }

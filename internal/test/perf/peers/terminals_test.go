@@ -68,7 +68,8 @@ func listen(t *testing.T, node *lab.Node, address string, backlog int) (fd int) 
 	var err error
 	node.Go(func() { fd, err = unix.Socket(unix.AF_INET, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0) })
 	if err == nil {
-		err = errors.Join(unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_REUSEADDR, 1), unix.Bind(fd, sockaddr(address)), unix.Listen(fd, backlog))
+		err = errors.Join(unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_REUSEADDR, 1),
+			unix.Bind(fd, sockaddr(address)), unix.Listen(fd, backlog))
 	}
 	if err != nil {
 		t.Fatalf("%s: listening at %s: %v", node.Name, address, err)
