@@ -80,17 +80,10 @@ func (v *haproxyView) explain(res checks.Result, signs proxySigns, now time.Time
 		return res
 	}
 	wasExcused := v.isLost && now.Sub(v.lastClientAt) < clientMemory
-	v.portsAreForeign = v.portsAreForeign || signs.portsAreForeign
-	ownsPorts := signs.listens && !v.portsAreForeign
 	isRefused := res.Cause == checks.CauseRefused
-	v.isSocketGone = ownsPorts && isRefused && (signs.pid != 0 || v.isSocketGone)
-	runs := ownsPorts && !isRefused && now.Sub(signs.ranAt) < longestSleep
-	// A process that began to ignore its clients together with the socket is spinning.
-	wasFull := v.reading != nil && v.reading.Full
-	ignoresClients := signs.clientsHaveWaited(shortestStall, now) && !v.isLost && !wasFull
-	v.isLost = (v.isSocketGone || runs) && !ignoresClients
+	v.updateLoss(&signs, isRefused, now)
 	if !v.isLost {
-		if isRefused && ownsPorts {
+		if isRefused && signs.listens && !v.portsAreForeign {
 			res.Detail += "; the service's ports have listeners, so if it does run, restart it to get its socket back"
 		}
 		return res
@@ -105,6 +98,18 @@ func (v *haproxyView) explain(res checks.Result, signs proxySigns, now time.Time
 		return res
 	}
 	return v.repeatReading(res.Detail, signs, now)
+}
+
+// updateLoss decides whether only the statistics are lost.
+func (v *haproxyView) updateLoss(signs *proxySigns, isRefused bool, now time.Time) {
+	v.portsAreForeign = v.portsAreForeign || signs.portsAreForeign
+	ownsPorts := signs.listens && !v.portsAreForeign
+	v.isSocketGone = ownsPorts && isRefused && (signs.pid != 0 || v.isSocketGone)
+	runs := ownsPorts && !isRefused && now.Sub(signs.ranAt) < longestSleep
+	// A process that began to ignore its clients together with the socket is spinning.
+	wasFull := v.reading != nil && v.reading.Full
+	ignoresClients := signs.clientsHaveWaited(shortestStall, now) && !v.isLost && !wasFull
+	v.isLost = (v.isSocketGone || runs) && !ignoresClients
 }
 
 func (v *haproxyView) repeatReading(why string, signs proxySigns, now time.Time) checks.Result {

@@ -40,7 +40,8 @@ listen web
 // health check keeps it away from a node.
 func startPairWithMaster(t *testing.T, keepsConnections bool) *pair {
 	t.Helper()
-	file := onlyFacts + "    failback: {delay: 1s}\n    damping: {penalty: 0}\n    keep_connections: " + strconv.FormatBool(keepsConnections) + "\n"
+	file := onlyFacts + "    failback: {delay: 1s}\n    damping: {penalty: 0}\n"
+	file += "    keep_connections: " + strconv.FormatBool(keepsConnections) + "\n"
 	return startPairWithFiles(t, file, debianHAProxy, "-W", "-p", "/run/haproxy.pid")
 }
 
