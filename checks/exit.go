@@ -24,6 +24,9 @@ const (
 	quickProbingTime = 5 * time.Second
 	// killCheckInterval is how long a probe waits before each look at the process. A running proxy answers sooner.
 	killCheckInterval = 25 * time.Millisecond
+	// slowExitTime is how long a killed process must go on exiting while the probe waits. After a reload, a signal can also end the
+	// old worker. That one has no clients left, so it exits sooner, and the probe may then wait for the new worker.
+	slowExitTime = 100 * time.Millisecond
 )
 
 // exitWatch is a check's watch of a process.
@@ -123,7 +126,11 @@ func (r *Runner) watchForKill(inFlight *run) (stop func()) {
 			case <-time.After(killCheckInterval):
 			}
 		}
-		r.processKilled(inFlight, watch.pid)
+		select {
+		case <-ended:
+		case <-time.After(slowExitTime):
+			r.processKilled(inFlight, watch.pid)
+		}
 	})
 	return func() {
 		timer.Stop()
