@@ -211,16 +211,28 @@ func TestHAProxyStallsOfUnderASecondMoveNothing(t *testing.T) {
 
 func TestHAProxyReloadsUnderLoadMoveNothing(t *testing.T) {
 	p := startPairWithMaster(t, true)
-	const perSecond, atOnce = 2000, 200 // Without a limit, a slow machine would drown in its own clients.
-	client := p.client.ProbeAtMost(firstPort, time.Second/perSecond, atOnce)
+	for _, n := range []*lab.Node{p.client, p.lb1} { // Closed connections would use up the source ports within seconds.
+		n.Sysctl("net.ipv4.tcp_max_tw_buckets", "1000")
+	}
+	// One ticker cannot keep that pace. Without a limit on the attempts under way, a slow machine would drown in its own clients.
+	const perSecond, clients, atOnce = 2000, 20, 10
+	var probers []*lab.Prober
+	for range clients {
+		probers = append(probers, p.client.ProbeAtMost(firstPort, clients*time.Second/perSecond, atOnce))
+	}
 	began := time.Now()
 	for range 20 {
 		p.reloadProxy(p.lb1)
 		<-time.After(300 * time.Millisecond)
 	}
-	result := client.Stop()
-	t.Logf("%.0f new connections a second: %+v", float64(result.OK+result.Failed)/time.Since(began).Seconds(), result)
-	if result.OK < 100*result.Failed || result.OK == 0 {
+	var served, failed int
+	for _, prober := range probers {
+		result := prober.Stop()
+		served += result.OK
+		failed += result.Failed
+	}
+	t.Logf("%.0f new connections a second, of which %d have failed", float64(served+failed)/time.Since(began).Seconds(), failed)
+	if served <= 100*failed {
 		t.Error("the proxy has not served the load")
 	}
 	p.observe(failedChecks)
