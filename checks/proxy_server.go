@@ -28,7 +28,11 @@ type ProxyServer struct {
 	// DownSince is when a health check first saw it down. It outlasts a reload of the proxy, and is otherwise zero.
 	DownSince time.Time `json:"-"`
 
-	// A health check's result lacks these two.
+	// A health check's result lacks the rest.
+	IsFailing bool `json:"-"` // It is still up, but its latest check has failed.
+	IsRising  bool `json:"-"` // It is still down, but its latest check has passed.
+	IsSilent  bool `json:"-"` // Its latest check has got no answer to a new connection.
+
 	Address  string `json:"address,omitempty"`
 	Sessions int    `json:"sessions,omitempty"` // in the proxy's newest process
 }

@@ -41,6 +41,9 @@ func HAProxyServers(ctx context.Context, socket string) ([]checks.ProxyServer, e
 		return nil, fmt.Errorf("%s: %w", socket, err)
 	}
 	addresses, drained := r.readStates(ctx)
+	if addresses == nil {
+		return nil, fmt.Errorf("HAProxy has not listed its servers' addresses at %s", socket)
+	}
 	var all []checks.ProxyServer
 	for _, backend := range slices.Sorted(maps.Keys(stats)) {
 		b := &stats[backend].backend
@@ -50,6 +53,9 @@ func HAProxyServers(ctx context.Context, socket string) ([]checks.ProxyServer, e
 			row.drained = row.isDown() && drained[key]
 			server := row.asServer(backend)
 			server.Address = addresses[key]
+			server.IsFailing = row.failing
+			server.IsRising = strings.HasPrefix(row.status, "DOWN ") && strings.Contains(row.status, "/")
+			server.IsSilent = row.silent
 			server.Sessions = int(row.sessions) //nolint:gosec // the parser limits it to 63 bits
 			// Only a health check knows whether a server without an address from DNS is down, or a spare slot.
 			if row.status != haproxyNoAddress && (!row.spare || server.Address != "") {
@@ -60,11 +66,14 @@ func HAProxyServers(ctx context.Context, socket string) ([]checks.ProxyServer, e
 	return all, nil
 }
 
-// readStates returns what the statistics lack at the level "user", by each server's backend and name.
+// readStates returns what the statistics lack at the level "user", by each server's backend and name. Without an answer, both are nil.
 func (r *haproxyReader) readStates(ctx context.Context) (addresses map[[2]string]string, drained map[[2]string]bool) {
 	s := r.askSocket(ctx, "show servers state")
 	defer s.close()
 	answer := readAllStats(s, s.in)
+	if len(answer) == 0 {
+		return nil, nil
+	}
 	drained = map[[2]string]bool{}
 	for get := range haproxyServerStates(answer) {
 		drained[[2]string{get("be_name"), get("srv_name")}] = newHAProxyName(get).isDrained
@@ -113,7 +122,7 @@ func (r *haproxyRow) asServer(backend string) checks.ProxyServer {
 		server.Why = "DNS does not resolve its name"
 	case strings.HasPrefix(r.status, "MAINT"):
 		server.State = checks.ServerMaintenance
-	case r.unchecked:
+	case r.unchecked, r.isDraining() && strings.HasSuffix(r.checkStatus, "INI"):
 		server.State = checks.ServerUnchecked
 	case r.isDraining(), r.isOutOfUse():
 		server.State = checks.ServerDraining

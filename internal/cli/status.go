@@ -36,9 +36,10 @@ unfinished handovers. A service is "unverified" while neither a probe nor a clie
 that each of its ports works; its note says what is missing.
 
 "servers" asks every node for the servers behind its HAProxy, and counts their
-connections. The exit status is 1 if one is down. With --wait, it ends when the
-servers of --empty have no connection and take no new one, and those of --up pass
-the checks of every node. Give each by its name, its address or a subnet.
+connections. The exit status is 1 if one is down, or if a node has no reading. With
+--wait, it ends when every node shows that the servers of --empty have no connection
+and take no new one, and that those of --up pass their checks. Give each by its name,
+its address or a subnet.
 
 "standbys" shows whether each standby would accept clients.
 With --wait it ends a routine job: it waits until every standby has been tested again,
@@ -72,8 +73,8 @@ In shadow mode, "services" compares each election with the real active node.`,
 	}))
 	cmd.Flags().BoolVarP(&watch, "watch", "w", false, "refresh every second, until interrupted; with -o json, print one object each time")
 	cmd.Flags().DurationVar(&wait, "wait", 0, "with standbys or servers: wait this long until they are ready, or exit with status 1")
-	cmd.Flags().StringSliceVar(&wanted.empty, "empty", nil, "with servers and --wait: wait until this `server` has no connections")
-	cmd.Flags().StringSliceVar(&wanted.up, "up", nil, "with servers and --wait: wait until this `server` is up at every node")
+	cmd.Flags().StringArrayVar(&wanted.empty, "empty", nil, "with servers and --wait: wait until this `server` has no connections")
+	cmd.Flags().StringArrayVar(&wanted.up, "up", nil, "with servers and --wait: wait until this `server` is up at every node")
 	addJSONFlag(cmd)
 	return cmd
 }

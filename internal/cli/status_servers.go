@@ -2,6 +2,7 @@ package cli
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -21,8 +22,19 @@ type serversWanted struct{ empty, up []string }
 
 func (w *serversWanted) isSet() bool { return w.empty != nil || w.up != nil }
 
-func runStatusServers(cmd *cobra.Command, args []string, wait time.Duration, wanted *serversWanted) error {
+// splitAtCommas keeps an empty entry, which a flag of the type StringSlice would drop.
+func splitAtCommas(values []string) (entries []string) {
+	for _, value := range values {
+		entries = append(entries, strings.Split(value, ",")...)
+	}
+	return entries
+}
+
+func runStatusServers(cmd *cobra.Command, args []string, wait time.Duration, flags *serversWanted) error {
+	wanted := &serversWanted{empty: splitAtCommas(flags.empty), up: splitAtCommas(flags.up)}
 	switch {
+	case slices.Contains(slices.Concat(wanted.empty, wanted.up), ""):
+		return usagef("--empty or --up has an empty value, as from a variable that is not set; give a server's name, its address or a subnet")
 	case !slices.Contains(args, "servers"):
 		return usagef("--empty and --up are for rhid status servers")
 	case cmd.Flags().Changed("watch"):
@@ -42,7 +54,8 @@ func showServers(cmd *cobra.Command) error {
 		return err
 	}
 	isDown := func(at control.ServerAt) bool { return at.State == checks.ServerDown }
-	hasFault := slices.ContainsFunc(servers.Servers, func(s control.Server) bool { return slices.ContainsFunc(s.Nodes, isDown) })
+	failsService := func(s control.Server) bool { return s.Services != nil && slices.ContainsFunc(s.Nodes, isDown) }
+	hasFault := servers.Unanswered != nil || slices.ContainsFunc(servers.Servers, failsService)
 	return show(cmd, servers, hasFault, func(p page) { printServers(p, &servers) })
 }
 
@@ -50,12 +63,16 @@ func printServers(p page, servers *control.Servers) {
 	var rows [][]string
 	for i := range servers.Servers {
 		s := &servers.Servers[i]
+		connections := strconv.Itoa(s.Connections)
+		if isUncounted(s) {
+			connections = "unknown"
+		}
 		rows = append(rows, []string{
-			listOrDash(s.Services), cmp.Or(s.Name, "-"), cmp.Or(s.Address, "-"), serverRole(s), strconv.Itoa(s.Connections), serverState(p, s),
+			listOrDash(s.Services), cmp.Or(s.Name, "-"), cmp.Or(s.Address, "-"), serverRole(s), connections, serverState(p, s),
 		})
 	}
 	tableIfAny(p, "SERVICE SERVER ADDRESS ACTIVE-IN CONNECTIONS STATE", rows)
-	if rows == nil {
+	if rows == nil && servers.Unanswered == nil {
 		p.say("no health check of the type haproxy has found a server")
 	}
 	for _, s := range servers.Servers {
@@ -63,13 +80,25 @@ func printServers(p page, servers *control.Servers) {
 			p.say("backend %s has %s: rhid lists only the first 4,096 of a backend", s.Backend, count(s.Unlisted, "more server"))
 		}
 	}
-	if servers.Unanswered != nil {
-		p.say("%s", describeUnanswered(servers.Unanswered))
+	for _, text := range describeUnanswered(servers) {
+		p.say("%s", text)
 	}
 }
 
-func describeUnanswered(nodes []string) string {
-	return "the connections of " + prose.List(nodes, maxListedRows) + " are not known: rhid does not answer there"
+// isUncounted reports whether a server's connections are not known. The kernel counts them by the server's address, which is missing
+// if a check reads the statistics page, or if DNS has none.
+func isUncounted(s *control.Server) bool { return s.Address == "" }
+
+func describeUnanswered(servers *control.Servers) (texts []string) {
+	silent := slices.Clone(servers.Unanswered)
+	for _, failure := range servers.Failures {
+		texts = append(texts, "the servers of "+failure.Node+" are not known: "+failure.Why)
+		silent = slices.DeleteFunc(silent, func(node string) bool { return node == failure.Node })
+	}
+	if len(silent) > 0 {
+		texts = append(texts, "the servers of "+prose.List(silent, maxListedRows)+" are not known: rhid does not answer there")
+	}
+	return texts
 }
 
 // serverRole says where a server is active. The other nodes have it as a backup.
@@ -141,12 +170,15 @@ func awaitServers(cmd *cobra.Command, limit time.Duration, wanted *serversWanted
 // unmet describes the servers that are not as wanted yet.
 func (w *serversWanted) unmet(servers *control.Servers) (pending []string, _ error) {
 	for _, name := range slices.Concat(w.empty, w.up) {
-		isKnown := slices.ContainsFunc(servers.Servers, func(s control.Server) bool { return s.IsCalled(name) })
+		isKnown := slices.ContainsFunc(servers.Servers, func(s control.Server) bool { return s.Name != "" && s.IsCalled(name) })
 		mayBeRemoved := control.IsAddress(name) && !slices.Contains(w.up, name)
-		if !isKnown && !mayBeRemoved {
+		if !isKnown && !mayBeRemoved && servers.Unanswered == nil {
 			return nil, &exitError{exitUsage, fmt.Errorf("no server is called %q; rhid status servers lists them. "+
 				"For one that HAProxy's file no longer has, give its address", name)}
 		}
+	}
+	if err := w.checkAddressesAreKnown(servers); err != nil {
+		return nil, err
 	}
 	for i := range servers.Servers {
 		s := &servers.Servers[i]
@@ -157,10 +189,33 @@ func (w *serversWanted) unmet(servers *control.Servers) (pending []string, _ err
 			pending = append(pending, whyNotUp(s)...)
 		}
 	}
-	if servers.Unanswered != nil {
-		pending = append(pending, describeUnanswered(servers.Unanswered))
+	return append(pending, describeUnanswered(servers)...), nil
+}
+
+// checkAddressesAreKnown fails if the answer depends on a server whose address rhid does not have. No wait would change that.
+func (w *serversWanted) checkAddressesAreKnown(servers *control.Servers) error {
+	const cure = "let a haproxy check read HAProxy's socket"
+	byAddress := slices.ContainsFunc(slices.Concat(w.empty, w.up), control.IsAddress)
+	hasReading := slices.ContainsFunc(servers.Servers, func(s control.Server) bool { return s.Name != "" })
+	if byAddress && !hasReading && servers.Unanswered == nil {
+		return errors.New("it is not known which servers get new connections, because no node lists any; " + cure)
 	}
-	return pending, nil
+	for i := range servers.Servers {
+		switch s := &servers.Servers[i]; {
+		case isUncounted(s) && slices.ContainsFunc(w.empty, s.IsCalled):
+			return fmt.Errorf("the connections to %s are not known, because rhid does not have its address; %s, or give the address",
+				s.Title(), cure)
+		case isUncounted(s) && byAddress && nodesWhere(s, takesNewConnections) != "":
+			return fmt.Errorf("it is not known whether %s is meant, because rhid does not have its address; %s", s.Title(), cure)
+		case s.Unlisted > 0 && byAddress:
+			return fmt.Errorf("it is not known which servers of %s are meant, because rhid lists only the first 4,096", s.Backend)
+		}
+	}
+	return nil
+}
+
+func takesNewConnections(at *control.ServerAt) bool {
+	return at.State == checks.ServerUp || at.State == checks.ServerUnchecked
 }
 
 func nodesWhere(s *control.Server, matches func(*control.ServerAt) bool) string {
@@ -174,10 +229,7 @@ func nodesWhere(s *control.Server, matches func(*control.ServerAt) bool) string 
 }
 
 func whyNotEmpty(s *control.Server) (reasons []string) {
-	isUsed := func(at *control.ServerAt) bool {
-		return at.State == checks.ServerUp || at.State == checks.ServerUnchecked
-	}
-	if nodes := nodesWhere(s, isUsed); nodes != "" {
+	if nodes := nodesWhere(s, takesNewConnections); nodes != "" {
 		reasons = append(reasons, fmt.Sprintf("%s may get new connections from %s; give it weight 0 in HAProxy's files", s.Title(), nodes))
 	}
 	if nodes := nodesWhere(s, func(at *control.ServerAt) bool { return at.Connections > 0 }); nodes != "" {

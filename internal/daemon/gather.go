@@ -14,10 +14,19 @@ const gatherTimeout = 2 * time.Second
 func gather[Answer any](
 	ctx context.Context, q *queries, subject, request string, own func(context.Context) (Answer, error),
 ) map[string]Answer {
+	answers, _ := gatherWithFailures(ctx, q, subject, request, own)
+	return answers
+}
+
+// gatherWithFailures is gather, and also returns the error of each node that it has asked in vain.
+func gatherWithFailures[Answer any](
+	ctx context.Context, q *queries, subject, request string, own func(context.Context) (Answer, error),
+) (map[string]Answer, map[string]error) {
 	ctx, cancel := context.WithTimeout(ctx, gatherTimeout)
 	defer cancel()
 	var mu sync.Mutex
 	all := map[string]Answer{}
+	failures := map[string]error{}
 	q.peers.Each(append(q.peers.Live(), q.peers.Self), func(node string) (err error) {
 		var answer Answer
 		if node == q.peers.Self {
@@ -29,8 +38,10 @@ func gather[Answer any](
 		defer mu.Unlock()
 		if err == nil {
 			all[node] = answer
+		} else {
+			failures[node] = err
 		}
 		return err
 	})
-	return all
+	return all, failures
 }

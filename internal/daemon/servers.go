@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"strings"
 
-	"rhid/cluster"
 	"rhid/internal/api/control"
 	"rhid/internal/config/model"
 	"rhid/internal/servers"
@@ -34,23 +33,15 @@ func (q *queries) ownServers(ctx context.Context, addresses []string) ([]control
 
 // Servers implements control.Source.
 func (q *queries) Servers(ctx context.Context, addresses []string) (control.Servers, error) {
-	mayRun := []string{q.peers.Self}
+	nodes := []string{q.peers.Self}
 	if q.peers.Cluster != nil {
 		for _, n := range q.peers.Cluster.SparseView().Nodes {
-			// The HAProxy of a node whose rhid has stopped, or is unheard, may still have connections.
-			if n.Name != q.peers.Self && n.Liveness != cluster.Unknown {
-				mayRun = append(mayRun, n.Name)
+			if n.Name != q.peers.Self { // The HAProxy of a node whose rhid has stopped, or was never heard, may have connections too.
+				nodes = append(nodes, n.Name)
 			}
 		}
 	}
-	var ownErr error
-	own := func(ctx context.Context) (list []control.Server, _ error) {
-		list, ownErr = q.ownServers(ctx, addresses)
-		return list, ownErr
-	}
-	answers := gather(ctx, q, askServers, strings.Join(addresses, " "), own)
-	if len(answers) == 0 && ownErr != nil {
-		return control.Servers{}, ownErr
-	}
-	return servers.Merge(answers, mayRun), nil
+	own := func(ctx context.Context) ([]control.Server, error) { return q.ownServers(ctx, addresses) }
+	answers, failures := gatherWithFailures(ctx, q, askServers, strings.Join(addresses, " "), own)
+	return servers.Merge(answers, nodes, failures), nil
 }

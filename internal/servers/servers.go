@@ -5,7 +5,7 @@ package servers
 import (
 	"cmp"
 	"context"
-	"errors"
+	"fmt"
 	"maps"
 	"slices"
 
@@ -20,38 +20,58 @@ type socketUser interface{ RuntimeSocket() string }
 
 // Read returns this node's servers, each with one entry in Nodes. known has the servers of the health checks' latest results, by check.
 // It also lists whatever the host is connected to at the wanted addresses or subnets.
+// It fails unless it has a reading of each HAProxy, because a missing server would seem idle.
 func Read(ctx context.Context, m *model.Model, known map[string]*checks.ProxyServers, wanted []string) ([]control.Server, error) {
 	fromSockets, err := readSockets(ctx, m)
 	if err != nil {
 		return nil, err
 	}
-	connections, err := countConnections(m)
+	if err := checkPagesAreRead(m, known); err != nil {
+		return nil, err
+	}
+	present := slices.Collect(maps.Values(fromSockets))
+	connections, err := countConnections(m, present)
 	if err != nil {
 		return nil, err
 	}
-	at := func(s checks.ProxyServer, count int) []control.ServerAt {
-		return []control.ServerAt{{Node: m.Self.Name, Site: m.Self.Site, Backup: s.Backup, State: s.State, Why: s.Why, Connections: count}}
+	entry := func(s checks.ProxyServer, services ...string) control.Server {
+		at := control.ServerAt{Node: m.Self.Name, Site: m.Self.Site, Backup: s.Backup, State: s.State, Why: s.Why, Failing: s.IsFailing}
+		// HAProxy's own count applies if it runs in a container, whose sockets the host does not list.
+		at.Connections = max(connections.to(s.Address), s.Sessions)
+		return control.Server{
+			Services: services, Backend: s.Backend, Name: s.Name, Address: s.Address, Nodes: []control.ServerAt{at}, Unlisted: s.Unlisted,
+		}
 	}
 	var all []control.Server
 	for _, service := range m.Services {
 		for _, s := range OfService(service, known) {
-			unlisted := s.Unlisted
 			if fresh, found := fromSockets[[2]string{s.Backend, s.Name}]; found {
+				fresh.Unlisted = s.Unlisted
 				s = fresh
 			} else if s.State == checks.ServerMaintenance && len(fromSockets) > 0 { // a spare slot of a server-template
 				continue
 			}
-			// HAProxy's own count applies if it runs in a container, whose sockets the host does not list.
-			count := max(connections.to(s.Address), s.Sessions)
-			all = append(all, control.Server{
-				Services: []string{service.Name}, Backend: s.Backend, Name: s.Name, Address: s.Address, Nodes: at(s, count), Unlisted: unlisted,
-			})
+			all = append(all, entry(s, service.Name))
 		}
 	}
-	for address, count := range connections.unlisted(slices.Collect(maps.Values(fromSockets)), wanted) {
-		all = append(all, control.Server{Address: address, Nodes: at(checks.ProxyServer{State: control.ServerRemoved}, count)})
+	for _, s := range present { // A backend that no health check judges has terminals too.
+		all = append(all, entry(s))
+	}
+	for address, count := range connections.unlisted(wanted) {
+		at := control.ServerAt{Node: m.Self.Name, Site: m.Self.Site, State: control.ServerRemoved, Connections: count}
+		all = append(all, control.Server{Address: address, Nodes: []control.ServerAt{at}})
 	}
 	return merge(all), nil
+}
+
+// checkPagesAreRead fails if the latest result of a check has not come from the statistics page that it reads.
+func checkPagesAreRead(m *model.Model, known map[string]*checks.ProxyServers) error {
+	for i := range m.Specs {
+		if spec := &m.Specs[i]; spec.Type == "haproxy" && spec.Target != "" && known[spec.ID] == nil {
+			return fmt.Errorf("check %s has no reading of HAProxy's statistics page; see rhid checks", spec.ID)
+		}
+	}
+	return nil
 }
 
 // OfService returns the servers that the health checks of a service have last seen.
@@ -64,8 +84,7 @@ func OfService(service *model.Service, known map[string]*checks.ProxyServers) (a
 	return all
 }
 
-// readSockets asks each HAProxy once, and returns the servers by backend and name. The health checks report one that does not answer.
-// They do not report statistics that are too large, because they can ask for one backend. Without those, every server would seem idle.
+// readSockets asks each HAProxy once, and returns the servers by backend and name.
 func readSockets(ctx context.Context, m *model.Model) (map[[2]string]checks.ProxyServer, error) {
 	all := map[[2]string]checks.ProxyServer{}
 	isRead := map[string]bool{"": true}
@@ -77,7 +96,7 @@ func readSockets(ctx context.Context, m *model.Model) (map[[2]string]checks.Prox
 			}
 			isRead[user.RuntimeSocket()] = true
 			servers, err := probe.HAProxyServers(ctx, user.RuntimeSocket())
-			if errors.Is(err, probe.ErrHAProxyStatsLimit) {
+			if err != nil {
 				return nil, err
 			}
 			for _, s := range servers {
@@ -88,16 +107,20 @@ func readSockets(ctx context.Context, m *model.Model) (map[[2]string]checks.Prox
 	return all, nil
 }
 
-// Merge combines the nodes' answers. mayRun names the nodes that should have given one.
-func Merge(answers map[string][]control.Server, mayRun []string) control.Servers {
+// Merge combines the nodes' answers. nodes names all that should have given one, and failures says why some have not.
+func Merge(answers map[string][]control.Server, nodes []string, failures map[string]error) control.Servers {
 	var all []control.Server
 	for _, node := range slices.Sorted(maps.Keys(answers)) {
 		all = append(all, answers[node]...)
 	}
 	result := control.Servers{Servers: merge(all)}
-	for _, node := range mayRun {
-		if _, hasAnswered := answers[node]; !hasAnswered {
-			result.Unanswered = append(result.Unanswered, node)
+	for _, node := range nodes {
+		if _, hasAnswered := answers[node]; hasAnswered {
+			continue
+		}
+		result.Unanswered = append(result.Unanswered, node)
+		if err := failures[node]; err != nil {
+			result.Failures = append(result.Failures, control.ServersFailure{Node: node, Why: err.Error()})
 		}
 	}
 	return result
@@ -126,7 +149,10 @@ func merge(all []control.Server) []control.Server {
 		}
 	}
 	slices.SortStableFunc(merged, func(a, b control.Server) int {
-		return cmp.Or(slices.Compare(a.Services, b.Services), cmp.Compare(a.Title(), b.Title()))
+		if hasService := len(a.Services) > 0; hasService != (len(b.Services) > 0) {
+			return cmp.Compare(len(b.Services), len(a.Services))
+		}
+		return cmp.Or(slices.Compare(a.Services, b.Services), cmp.Compare(a.Title(), b.Title()), cmp.Compare(a.Address, b.Address))
 	})
 	return merged
 }

@@ -13,8 +13,16 @@ const ServerRemoved checks.ServerState = "removed"
 // Servers is the response of `rhid status servers`.
 type Servers struct {
 	Servers []Server `json:"servers"`
-	// Unanswered names the nodes that may run, but have not answered. Their states and connections are missing.
+	// Unanswered names the nodes that have not listed their servers. Their states and connections are missing.
 	Unanswered []string `json:"unanswered,omitempty"`
+	// Failures has the reasons of those of them that were asked.
+	Failures []ServersFailure `json:"failures,omitempty"`
+}
+
+// ServersFailure says why a node has not listed its servers.
+type ServersFailure struct {
+	Node string `json:"node"`
+	Why  string `json:"why"`
 }
 
 // Server is a server behind the nodes' HAProxy.
@@ -35,8 +43,9 @@ type ServerAt struct {
 	Site        string             `json:"site,omitempty"`
 	Backup      bool               `json:"backup,omitempty"`
 	State       checks.ServerState `json:"state"`
-	Why         string             `json:"why,omitempty"` // HAProxy's check of it fails
-	Connections int                `json:"connections"`   // including those of old workers, and those kept after a move
+	Why         string             `json:"why,omitempty"`     // HAProxy's check of it fails
+	Failing     bool               `json:"failing,omitempty"` // It is still up, but its latest check has failed.
+	Connections int                `json:"connections"`       // including those of old workers, and those kept after a move
 }
 
 // Title names the server as HAProxy does, or by its address if it has been removed.
