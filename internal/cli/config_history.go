@@ -56,6 +56,9 @@ the cluster ran: rhid rollout refuses the copy if somebody else has changed the
 cluster since.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if err := remote.checkRevision(cmd); err != nil {
+				return err
+			}
 			ssh, err := remote.ssh(cmd)
 			if err != nil {
 				return err

@@ -14,10 +14,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"rhid/internal/rollout"
+	"rhid/internal/sys/shellwords"
 )
 
 func newPushFilesCmd() *cobra.Command {
-	push := rollout.Push{SSH: rollout.SSH{Command: []string{"ssh"}}}
+	var push rollout.Push
+	var remote remoteFlags
 	var dryRun bool
 	cmd := &cobra.Command{
 		Use:   "push-files [FILE]",
@@ -29,18 +31,23 @@ FILE, to which it logs in by their names:
   haproxy-SITE.cfg  HAProxy's configuration for the nodes of that site
   haproxy.cfg       the same for the sites that have no file of their own
 
+A program for which you have no file is left alone. The nodes validate the files,
+so this machine needs neither root, nft nor HAProxy.
+
 It goes node by node, begins with the fewest connections, and verifies each. At
 the first harm every node returns to its previous files; a node that this command
 can no longer reach does that by itself. It reloads a program only where that does
-not run with its file already, and keeps copies of the files on every node.
+not run with its file already. Run as root on a node, it also keeps copies of the
+files in the same directory of every node.
 
-Without FILE, it updates the nodes of /etc/rhid/rhid.yaml, and gives Prometheus
+Without FILE, it updates the nodes of the running cluster, and gives Prometheus
 their list. The file monitor-host has the name of Prometheus's host, which is
-"monitor" by default. The nodes' names are written to the file nodes.
+"monitor" by default. The nodes' names are written to the file nodes. On a machine
+that is not a node, it asks one of those for the configuration.
 
 The exit status is 1 if a host was not updated, and 2 if the files were refused
 and nothing was changed.`,
-		Example: "  rhid push-files --dry-run\n  rhid push-files --revision 7",
+		Example: "  rhid push-files --dry-run\n  rhid push-files --ssh 'ssh -l admin' --sudo\n  rhid push-files --revision 7",
 		Args:    cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if cmd.Flags().Changed("revision") && push.Revision < 1 {
@@ -50,19 +57,53 @@ and nothing was changed.`,
 			if err != nil {
 				return err
 			}
+			if push.SSH, err = remote.ssh(cmd); err != nil {
+				return err
+			}
 			push.File = configArgument(args)
 			push.Host = hostName()
 			push.Who = cmp.Or(os.Getenv("SUDO_USER"), currentUser()) + "@" + hostName()
 			push.UpdatesMonitor = len(args) == 0
-			return pushFiles(cmd, &push, dryRun)
+			switch {
+			case remote.from != "" && len(args) > 0:
+				return usagef("--from takes the configuration from a node; leave out %s", args[0])
+			case remote.from != "", len(args) == 0 && !fileExists(defaultConfig):
+				return pushToRunningCluster(cmd, &push, &remote, dryRun)
+			default:
+				return pushFiles(cmd, &push, dryRun)
+			}
 		},
 	}
+	remote.add(cmd)
 	f := cmd.Flags()
 	f.BoolVar(&dryRun, "dry-run", false, "only show the differences and the reloads")
-	f.BoolVar(&push.Force, "force", false, "reload both programs everywhere")
+	f.BoolVar(&push.Force, "force", false, "reload the programs everywhere, even if nothing has changed")
 	f.BoolVar(&push.Overwrite, "overwrite", false, "discard the edits that were made to the installed files on the nodes")
 	f.IntVar(&push.Revision, "revision", 0, "return to these earlier files, also in the current directory")
 	return cmd
+}
+
+// pushToRunningCluster takes the list of nodes from the configuration that one of them runs.
+func pushToRunningCluster(cmd *cobra.Command, push *rollout.Push, remote *remoteFlags, dryRun bool) (err error) {
+	if remote.from == "" {
+		nodes := rollout.NodesOfLastPush(push.Directory)
+		if len(nodes) == 0 {
+			return usagef("%s cannot be read here, and %s has no file nodes; name the configuration, or add --from HOST",
+				defaultConfig, push.Directory)
+		}
+		if remote.from, err = push.SSH.FindRunningNode(nodes); err != nil {
+			return fmt.Errorf("no node has sent its running configuration; if rhid runs on none, name the configuration's file\n%w", err)
+		}
+	}
+	dir, err := os.MkdirTemp("", "rhid-push-")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(dir) //nolint:errcheck // a leftover is harmless: only its owner can read it
+	if push.File, err = remote.fetch(cmd, push.SSH, dir); err != nil {
+		return err
+	}
+	return pushFiles(cmd, push, dryRun)
 }
 
 func pushFiles(cmd *cobra.Command, push *rollout.Push, dryRun bool) error {
@@ -86,7 +127,7 @@ func pushFiles(cmd *cobra.Command, push *rollout.Push, dryRun bool) error {
 	previous, replaces := push.Previous()
 	switch {
 	case replaces && !dryRun:
-		fmt.Fprintf(out, "to return to the previous files, run: rhid-push-files --revision %d\n", previous)
+		fmt.Fprintf(out, "to return to the previous files, run: rhid-push-files --revision %d%s\n", previous, loginFlags(cmd))
 	case !replaces && !push.HasReloaded() && push.Missed == nil:
 		fmt.Fprintln(out, "nothing has changed: every node runs these files")
 	}
@@ -96,6 +137,19 @@ func pushFiles(cmd *cobra.Command, push *rollout.Push, dryRun bool) error {
 		return &exitError{code: exitNo}
 	}
 	return nil
+}
+
+// loginFlags returns the flags with which a command has reached the nodes, each after a space.
+func loginFlags(cmd *cobra.Command) (flags string) {
+	for _, name := range []string{"ssh", "sudo-password-file"} {
+		if flag := cmd.Flag(name); flag.Changed {
+			flags += " --" + name + " " + shellwords.Join([]string{flag.Value.String()})
+		}
+	}
+	if cmd.Flag("sudo").Value.String() == "true" {
+		flags += " --sudo"
+	}
+	return flags
 }
 
 func runPush(cmd *cobra.Command, push *rollout.Push) error {

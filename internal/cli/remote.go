@@ -40,9 +40,6 @@ func (r *remoteFlags) ssh(cmd *cobra.Command) (s rollout.SSH, err error) {
 	if len(s.Command) == 0 {
 		return s, usagef("--ssh is empty, or has a quote that is not closed; give a command such as 'ssh -l admin'")
 	}
-	if cmd.Flags().Changed("revision") && r.revision < 1 {
-		return s, usagef("--revision %d: give a number from rhid config history", r.revision)
-	}
 	s.Sudo = r.sudo || r.passwordFile != ""
 	var password []byte
 	switch {
@@ -67,6 +64,14 @@ func (r *remoteFlags) ssh(cmd *cobra.Command) (s rollout.SSH, err error) {
 		}
 	}
 	return s, nil
+}
+
+// checkRevision is for the commands whose --revision names a configuration.
+func (r *remoteFlags) checkRevision(cmd *cobra.Command) error {
+	if cmd.Flags().Changed("revision") && r.revision < 1 {
+		return usagef("--revision %d: give a number from rhid config history", r.revision)
+	}
+	return nil
 }
 
 // readPassword returns the first line of --sudo-password-file. It does not wait for the end of standard input.

@@ -62,6 +62,9 @@ configuration. The rollout itself ends with what is left to do there.`,
 			if _, err := routerconf.ParseVendor(flags.vendor); err != nil {
 				return usagef("--for: %v", err)
 			}
+			if err := flags.checkRevision(cmd); err != nil {
+				return err
+			}
 			if r.SSH, err = flags.ssh(cmd); err != nil {
 				return err
 			}

@@ -138,6 +138,7 @@ func (a *Agent) handle(ctx context.Context, r request) (answer reply, err error)
 	case r.Op == opInspect:
 		a.host.TellsOutages = true
 		a.host.TakesPushes = true
+		a.host.TakesPartialPushes = true
 		answer.Host = &a.host
 		err = a.inspect(ctx, &r)
 	case r.Op == opHistory, r.Op == opFetch:

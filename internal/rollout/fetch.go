@@ -55,6 +55,21 @@ func (s SSH) Fetch(host string, revision int) (*Fetched, error) {
 	return fetched, nil
 }
 
+// FindRunningNode returns the first of the hosts on which rhid runs. Another one may have been retired, or have missed a rollout.
+func (s SSH) FindRunningNode(hosts []string) (string, error) {
+	var errs []error
+	for _, host := range hosts {
+		answer, err := s.callOnce(host, request{Op: opFetch})
+		if err == nil && !answer.IsStopped {
+			return host, nil
+		} else if err == nil {
+			err = errors.New("rhid does not run there")
+		}
+		errs = append(errs, fmt.Errorf("%s: %w", host, err))
+	}
+	return "", errors.Join(errs...)
+}
+
 // RecordBase notes beside the main file what the cluster ran at the fetch. A rollout refuses the files if the cluster
 // has changed since.
 func (f *Fetched) RecordBase(main string) error {

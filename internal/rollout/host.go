@@ -148,6 +148,7 @@ func (a *Agent) readRevisions(ctx context.Context, r *request) (answer reply, er
 		return answer, err
 	}
 	h := &a.host
+	answer.IsStopped = h.Status == nil
 	if h.inForce() || (h.Status == nil && h.Files != nil) {
 		answer.Base = &base{Running: h.version(), Latest: h.lastRevision()}
 	}

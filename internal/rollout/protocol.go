@@ -75,8 +75,9 @@ type reply struct {
 	Restart   bool              `json:"restart,omitempty"` // the previewed configuration needs a restart
 	Files     []file            `json:"files,omitempty"`   // a secret, or a fetched configuration
 	Revisions []Revision        `json:"revisions,omitempty"`
-	Data      []file            `json:"data,omitempty"` // the data files of a fetched configuration
-	Base      *base             `json:"base,omitempty"` // what the node runs at a fetch
+	Data      []file            `json:"data,omitempty"`       // the data files of a fetched configuration
+	Base      *base             `json:"base,omitempty"`       // what the node runs at a fetch
+	IsStopped bool              `json:"is_stopped,omitempty"` // No daemon runs with the fetched files.
 
 	Resembles int `json:"resembles,omitempty"` // an earlier revision that is closer to the compared files than the running ones are
 
@@ -108,6 +109,9 @@ type hostState struct {
 	// These are always true. A command of 0.10.0 asks for outages and sends a push only if they are.
 	TellsOutages bool `json:"tells_outages,omitempty"`
 	TakesPushes  bool `json:"takes_pushes,omitempty"`
+
+	// TakesPartialPushes means that the agent leaves a program alone for which a push has no file.
+	TakesPartialPushes bool `json:"takes_partial_pushes,omitempty"`
 }
 
 // inForce reports whether the node runs the configuration that is in its files.

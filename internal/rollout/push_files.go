@@ -40,6 +40,26 @@ func (s fileSet) content(name string) (content []byte, found bool) {
 	return nil, false
 }
 
+func (s fileSet) hasFirewall() bool {
+	_, found := s.content(firewallName)
+	return found
+}
+
+func (s fileSet) hasProxy() bool {
+	return slices.ContainsFunc(s, func(f file) bool { return f.Path != firewallName })
+}
+
+// abandonedBy names the files of the programs for which a later set has no file.
+func (s fileSet) abandonedBy(later fileSet) (names []string) {
+	for _, f := range s {
+		isFirewall := f.Path == firewallName
+		if (isFirewall && !later.hasFirewall()) || (!isFirewall && !later.hasProxy()) {
+			names = append(names, f.Path)
+		}
+	}
+	return names
+}
+
 // proxyName returns the name of the file for a site's HAProxy.
 func (s fileSet) proxyName(site string) string {
 	if _, found := s.content(proxyNameOf(site)); found {
@@ -89,10 +109,10 @@ func sitesOf(cfg *config.Config) (sites []string) {
 	return slices.Compact(sites)
 }
 
-// checkSites refuses a site that has no file for HAProxy.
+// checkSites refuses a site that has no file for HAProxy, if another site has one.
 func (s fileSet) checkSites(sites []string) error {
 	for _, site := range sites {
-		if _, found := s.content(s.proxyName(site)); !found {
+		if _, found := s.content(s.proxyName(site)); !found && s.hasProxy() {
 			return fmt.Errorf("the site %s has no file", site)
 		}
 	}
@@ -101,9 +121,6 @@ func (s fileSet) checkSites(sites []string) error {
 
 // checkNames refuses a site without a file, and a file that looks used but is not.
 func (s fileSet) checkNames(dir string, sites []string) error {
-	if _, found := s.content(firewallName); !found {
-		return fmt.Errorf("%s has no %s; change to the directory that has your files", dir, firewallName)
-	}
 	_, hasCommon := s.content(commonProxyName)
 	withoutOwn := slices.IndexFunc(sites, func(site string) bool { return s.proxyName(site) == commonProxyName })
 	switch {
@@ -111,9 +128,7 @@ func (s fileSet) checkNames(dir string, sites []string) error {
 		return errors.New("no node would get haproxy.cfg, because every site has its own file; move your changes into those, and remove it")
 	case withoutOwn < 0:
 		return nil
-	case !hasCommon && sites[withoutOwn] == "":
-		return fmt.Errorf("%s has no haproxy.cfg; change to the directory that has your files", dir)
-	case !hasCommon:
+	case !hasCommon && s.hasProxy():
 		return fmt.Errorf("%w in %s; write %s or haproxy.cfg", s.checkSites(sites), dir, proxyNameOf(sites[withoutOwn]))
 	}
 	misspelt, _ := fs.Glob(os.DirFS(dir), proxyNameOf("*")) //nolint:errcheck // the pattern is valid
@@ -121,6 +136,9 @@ func (s fileSet) checkNames(dir string, sites []string) error {
 		if _, isUsed := s.content(name); !isUsed { // Its site would silently get the common file.
 			return fmt.Errorf("%s is named after no site with nodes; rename or remove it. The sites are: %s", name, strings.Join(sites, " "))
 		}
+	}
+	if len(s) == 0 {
+		return fmt.Errorf("%s has neither %s nor %s; change to the directory that has your files", dir, firewallName, commonProxyName)
 	}
 	return nil
 }
@@ -167,6 +185,12 @@ func (s fileSet) warnings() (all []string) {
 		}
 	}
 	return all
+}
+
+// NodesOfLastPush returns the names that the last push has written into a directory, or nil.
+func NodesOfLastPush(dir string) []string {
+	text, _ := textfile.Read(filepath.Join(dir, nodeListName)) //nolint:errcheck // the caller asks for --from
+	return strings.Fields(string(text))
 }
 
 // readMonitor returns the name by which ssh reaches Prometheus's host.

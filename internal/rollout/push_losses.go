@@ -84,7 +84,8 @@ func (p *Push) checkNoEdits() error {
 			// Without a record, a file of this node that is pushed unchanged may be older than those of the others.
 			mayBeStale := n.isOwn && n.state.Last.Number == 0
 			isKept := bytes.Equal(installed, wanted[path]) && !mayBeStale
-			if exists && !bytes.Equal(installed, pushed[path]) && !isKept {
+			_, isCarried := wanted[path]
+			if exists && isCarried && !bytes.Equal(installed, pushed[path]) && !isKept {
 				edits = append(edits, fmt.Sprintf("%s on %s differs from what was last pushed:\n%s", path, n.Node,
 					difference(path, pushed[path], installed)))
 			}

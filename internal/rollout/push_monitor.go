@@ -32,6 +32,7 @@ func monitorTargets(cfg *config.Config) string {
 // updateMonitor replaces Prometheus's list of nodes, but only with a whole one that Prometheus can read.
 func (p *Push) updateMonitor(ctx context.Context) error {
 	list := monitorTargets(p.cfg)
-	return p.SSH.run(ctx, p.monitor, list, fmt.Sprintf("cd /etc/prometheus && cat >rhid-nodes.new && "+
-		"test $(wc -c <rhid-nodes.new) = %d && chmod 644 rhid-nodes.new && mv rhid-nodes.new rhid-nodes.yml", len(list)))
+	script := fmt.Sprintf("cat >rhid-nodes.new && test $(wc -c <rhid-nodes.new) = %d && chmod 644 rhid-nodes.new && "+
+		"mv rhid-nodes.new rhid-nodes.yml", len(list))
+	return p.SSH.runIn(ctx, p.monitor, "/etc/prometheus", script, list)
 }

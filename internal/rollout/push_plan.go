@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"time"
 
@@ -20,14 +21,14 @@ const pushLimitPerNode = 3 * time.Minute
 // RefusedError says that the files cannot be pushed as they are.
 type RefusedError struct{ error }
 
-// Prepare validates the files, locks the nodes that it can reach, and puts them in order.
-func (p *Push) Prepare(ctx context.Context) (err error) {
+// Prepare locks the nodes that it can reach, has them validate the files, and puts them in order.
+func (p *Push) Prepare(context.Context) (err error) {
 	p.driver = Rollout{Report: p.Report, Warn: p.Warn, Waiting: func([]string, *control.Status) {}, Wait: outageLimit}
 	p.cfg, err = config.LoadAlone(p.File, p.Host)
 	if err != nil {
 		return err
 	}
-	if err := p.readDirectory(ctx); err != nil {
+	if err := p.readDirectory(); err != nil {
 		return RefusedError{err}
 	}
 	if err := p.connect(); err != nil || len(p.nodes) == 0 {
@@ -40,14 +41,19 @@ func (p *Push) Prepare(ctx context.Context) (err error) {
 		p.Warn(warning)
 	}
 	p.planRecords(time.Now())
-	p.nodes = slices.DeleteFunc(p.nodes, func(n *pushNode) bool { return !p.preview(n) })
+	for _, name := range fileSet(p.records[0].Files).abandonedBy(p.files) {
+		p.Warn(fmt.Sprintf("the last push had %s, and this one does not; the nodes keep that file as it is", name))
+	}
+	if err := p.previewAll(); err != nil {
+		return RefusedError{err}
+	}
 	slices.SortStableFunc(p.nodes, func(a, b *pushNode) int {
 		return cmp.Or(cmp.Compare(a.state.Sessions, b.state.Sessions), cmp.Compare(a.activeServices(), b.activeServices()))
 	})
 	return nil
 }
 
-func (p *Push) readDirectory(ctx context.Context) (err error) {
+func (p *Push) readDirectory() (err error) {
 	p.monitor, err = readMonitor(p.Directory)
 	if err != nil || p.Revision != 0 {
 		return err
@@ -56,15 +62,7 @@ func (p *Push) readDirectory(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	if err := p.files.checkNames(p.Directory, sitesOf(p.cfg)); err != nil {
-		return err
-	}
-	for _, f := range p.files {
-		if err := checkSyntax(ctx, f.Path, f.Content); err != nil {
-			return err
-		}
-	}
-	return nil
+	return p.files.checkNames(p.Directory, sitesOf(p.cfg))
 }
 
 // connect goes on past a node that it cannot reach, so that a repair can be pushed while a host is down.
@@ -102,11 +100,7 @@ func (p *Push) inspect(n *pushNode) error {
 		return err
 	}
 	err := start(p.SSH)
-	ended, _ := errors.AsType[endedError](err)
-	if ended.lacksAgent {
-		if n.agent != nil {
-			_ = n.agent.ended() // it says only that the connection has ended
-		}
+	if p.SSH.lacksAgent(err) {
 		lending := p.SSH
 		lending.lendsProgram = true
 		err = start(lending)
@@ -158,24 +152,59 @@ func (p *Push) planRecords(now time.Time) {
 	}
 }
 
-// preview reports whether a node can take the files.
-func (p *Push) preview(n *pushNode) bool {
+// previewAll has the nodes validate their files, because the operator's machine may have neither nft nor HAProxy. A file is refused if
+// no node that would get it accepts it. Otherwise the fault is taken to be that of the objecting node, which is left out.
+func (p *Push) previewAll() error {
+	p.keepNodes(p.preview)
+	for _, n := range p.nodes {
+		acceptsSameFiles := func(other *pushNode) bool {
+			return other.result.Obstacle == "" && p.files.proxyName(other.site) == p.files.proxyName(n.site)
+		}
+		if !slices.ContainsFunc(p.nodes, acceptsSameFiles) {
+			return fmt.Errorf("node %s: %s", n.Node, n.result.Obstacle)
+		}
+	}
+	p.keepNodes(func(n *pushNode) error {
+		if n.result.Obstacle != "" {
+			return errors.New(n.result.Obstacle)
+		}
+		return nil
+	})
+	return nil
+}
+
+// keepNodes leaves out the nodes that fail a test, and reports them as missed.
+func (p *Push) keepNodes(test func(*pushNode) error) {
+	p.nodes = slices.DeleteFunc(p.nodes, func(n *pushNode) bool {
+		err := test(n)
+		if err != nil {
+			p.miss(n.Node, err.Error())
+		}
+		return err != nil
+	})
+}
+
+// preview asks a node what its step would do.
+func (p *Push) preview(n *pushNode) error {
+	// The agent of 0.10.0 would reload and enable the program that has no file.
+	if !n.host.TakesPartialPushes && !(p.files.hasFirewall() && p.files.hasProxy()) {
+		return errors.New("its rhid needs the files of both nftables and HAProxy; install this version's package there")
+	}
 	answer, err := n.agent.call(request{Op: opPushPreview, Push: p.changeOf(n)})
-	if err == nil && answer.PushResult.Obstacle != "" {
-		err = errors.New(answer.PushResult.Obstacle)
-	}
-	if err != nil {
-		p.miss(n.Node, err.Error())
-		return false
-	}
 	n.result = answer.PushResult
-	return true
+	return err
+}
+
+// sharesDirectory reports whether the nodes keep copies of the operator's directory, so that root can work on any of them.
+// The directory of another user or of a jump host is not root's to create there.
+func (p *Push) sharesDirectory() bool {
+	return os.Geteuid() == 0 && slices.ContainsFunc(p.cfg.Nodes, func(n config.Node) bool { return isOwn(n.Address.String()) })
 }
 
 func (p *Push) changeOf(n *pushNode) *pushChange {
 	return &pushChange{
-		Directory: p.Directory, Sites: sitesOf(p.cfg), Site: n.site, IsOwn: n.isOwn, Files: p.files, Lists: p.lists(), Force: p.Force,
-		Record: p.records, Limit: time.Duration(len(p.cfg.Nodes)) * pushLimitPerNode,
+		Directory: p.Directory, Sites: sitesOf(p.cfg), Site: n.site, KeepsNoCopies: n.isOwn || !p.sharesDirectory(),
+		Files: p.files, Lists: p.lists(), Force: p.Force, Record: p.records, Limit: time.Duration(len(p.cfg.Nodes)) * pushLimitPerNode,
 	}
 }
 
@@ -190,7 +219,10 @@ func (p *Push) lists() []file {
 // Difference lists the lines that the push changes, or returns "".
 func (p *Push) Difference() string {
 	if _, replaces := p.Previous(); replaces {
-		return differenceOfSets(p.records[0].Files, p.files)
+		previous := fileSet(p.records[0].Files)
+		abandoned := previous.abandonedBy(p.files)
+		replaced := slices.DeleteFunc(slices.Clone(previous), func(f file) bool { return slices.Contains(abandoned, f.Path) })
+		return differenceOfSets(replaced, p.files)
 	}
 	return ""
 }

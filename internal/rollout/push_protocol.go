@@ -17,7 +17,9 @@ type pushChange struct {
 	Directory string   `json:"directory"` // where the operator's files are, and where each node keeps copies
 	Sites     []string `json:"sites"`     // of the cluster
 	Site      string   `json:"site"`
-	IsOwn     bool     `json:"is_own,omitempty"` // The command runs on this node, and looks after the directory itself.
+
+	// KeepsNoCopies means that the node leaves the directory alone: the command runs on this node, or not as root on a node.
+	KeepsNoCopies bool `json:"is_own,omitempty"`
 
 	Files  fileSet          `json:"files,omitempty"`
 	Lists  []file           `json:"lists,omitempty"` // the other files of the directory

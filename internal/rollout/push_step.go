@@ -109,9 +109,15 @@ func (a *Agent) newPushStep(change *pushChange) *pushStep {
 	}
 }
 
+// carries reports whether the operator has a file for a path. A program without one is left alone.
+func (s *pushStep) carries(path string) bool {
+	_, found := s.wanted[path]
+	return found
+}
+
 func (s *pushStep) replaces(path string) bool {
 	installed, _, err := s.agent.disk.read(path)
-	return err != nil || !bytes.Equal(installed, s.wanted[path])
+	return s.carries(path) && (err != nil || !bytes.Equal(installed, s.wanted[path]))
 }
 
 // preview finds what must be loaded. It validates the new files again, because this host may have other versions, users or interfaces
@@ -133,8 +139,8 @@ func (s *pushStep) preview(ctx context.Context) *pushResult {
 
 func (s *pushStep) plan(ctx context.Context) *pushResult {
 	return &pushResult{
-		LoadsFirewall: s.Force || s.replaces(programs.FirewallFile) || !programs.FirewallRunsItsFile(ctx),
-		LoadsProxy:    s.Force || s.replaces(programs.ProxyFile) || !programs.ProxyRunsItsFile(ctx),
+		LoadsFirewall: s.carries(programs.FirewallFile) && (s.Force || s.replaces(programs.FirewallFile) || !programs.FirewallRunsItsFile(ctx)),
+		LoadsProxy:    s.carries(programs.ProxyFile) && (s.Force || s.replaces(programs.ProxyFile) || !programs.ProxyRunsItsFile(ctx)),
 	}
 }
 
@@ -204,7 +210,7 @@ func (s *pushStep) commit(ctx context.Context) (warning string, err error) {
 		return "", nil
 	}
 	previous := s.agent.pushHistory().last()
-	errs := []error{programs.Enable(ctx)}
+	errs := []error{programs.Enable(ctx, s.wanted)}
 	for _, r := range s.Record {
 		if r.Number > previous.Number || (r.Number == previous.Number && previous.Files == nil) {
 			errs = append(errs, s.agent.pushHistory().add(r))
@@ -212,7 +218,7 @@ func (s *pushStep) commit(ctx context.Context) (warning string, err error) {
 	}
 	revision := s.Record[len(s.Record)-1].Revision
 	errs = append(errs, pushed.Write(filepath.Join(filepath.Dir(s.agent.Path), filepath.Base(pushed.Path)), revision.Number, s.wanted))
-	if s.IsOwn {
+	if s.KeepsNoCopies {
 		return "", errors.Join(errs...)
 	}
 	copies := workingCopies{pushChange: &s.pushChange, files: installation{disk: s.agent.disk, archive: s.agent.Archive}}

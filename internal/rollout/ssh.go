@@ -51,16 +51,23 @@ func (s SSH) command(host string) *exec.Cmd {
 		cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // it must outlive the terminal
 		return cmd
 	}
-	remote := []string{"rhid", AgentCommand}
-	if s.Sudo && s.Password != nil {
-		remote = slices.Concat([]string{"sudo", "-S", "-p", sudoPrompt}, remote)
-	} else if s.Sudo {
-		remote = slices.Concat([]string{"sudo", "-n"}, remote)
-	}
+	remote := append(s.sudo(), "rhid", AgentCommand)
 	if info, err := os.Stat(ownProgram); err == nil && s.lendsProgram {
 		remote = []string{fmt.Sprintf(runLentProgram, info.Size())}
 	}
 	return exec.Command(s.Command[0], s.arguments(host, remote...)...)
+}
+
+// sudo returns the words that go before a remote command which needs root.
+func (s SSH) sudo() []string {
+	switch {
+	case !s.Sudo:
+		return nil
+	case s.Password == nil:
+		return []string{"sudo", "-n"}
+	default:
+		return []string{"sudo", "-S", "-p", sudoPrompt}
+	}
 }
 
 func (s SSH) arguments(host string, remote ...string) []string {
@@ -69,11 +76,28 @@ func (s SSH) arguments(host string, remote ...string) []string {
 	return slices.Concat(s.Command[1:], options, remote)
 }
 
-// run gives a shell command on a host some input, and waits for its end.
-func (s SSH) run(ctx context.Context, host, input, command string) error {
-	cmd := exec.CommandContext(ctx, s.Command[0], s.arguments(host, command)...)
-	cmd.Stdin = strings.NewReader(input)
-	cmd.WaitDelay = time.Second // an ssh master process may keep stderr open
+// runIn gives a shell script on a host some input, and waits for its end. It uses sudo only if the user cannot write the directory.
+// Neither dir nor script may contain a single quote.
+func (s SSH) runIn(ctx context.Context, host, dir, script, input string) error {
+	// The greeting shows that sudo has read its password, and will not take the input for one.
+	shell := fmt.Sprintf(`sh -c 'echo "%s"; cd %s && %s'`, greeting, dir, script)
+	remote := fmt.Sprintf("if test -w %s; then %s; else %s %[2]s; fi", dir, shell, strings.Join(s.sudo(), " "))
+	c, err := s.start(exec.CommandContext(ctx, s.Command[0], s.arguments(host, remote)...), host)
+	if err != nil {
+		return err
+	}
+	_, err = io.WriteString(c.requests, input)
+	if ended := c.ended(); ended.status != 0 {
+		return ended
+	}
+	return err
+}
+
+// logIn tests that ssh can open a new connection to a host. It does not use one that ssh keeps open for sharing.
+func (s SSH) logIn(ctx context.Context, host string) error {
+	s.Command = slices.Concat(s.Command, []string{"-o", "ControlPath=none", "-o", "ConnectTimeout=5"})
+	cmd := exec.CommandContext(ctx, s.Command[0], s.arguments(host, "true")...)
+	cmd.WaitDelay = time.Second // a proxy command may keep stderr open
 	output, err := cmd.CombinedOutput()
 	if err == nil || errors.Is(err, exec.ErrWaitDelay) {
 		return nil
@@ -81,15 +105,14 @@ func (s SSH) run(ctx context.Context, host, input, command string) error {
 	return errors.New(cmp.Or(strings.TrimSpace(string(output)), err.Error()))
 }
 
-// logIn tests that ssh can open a new connection to a host. It does not use one that ssh keeps open for sharing.
-func (s SSH) logIn(ctx context.Context, host string) error {
-	s.Command = slices.Concat(s.Command, []string{"-o", "ControlPath=none", "-o", "ConnectTimeout=5"})
-	return s.run(ctx, host, "", "true")
-}
-
-func isOwn(address string) bool {
+// isOwn reports whether host is an address of this machine.
+func isOwn(host string) bool {
+	address := net.ParseIP(host)
 	own, _ := net.InterfaceAddrs() //nolint:errcheck // without addresses, ssh is used for this host too
-	return slices.ContainsFunc(own, func(a net.Addr) bool { return strings.HasPrefix(a.String(), address+"/") })
+	return slices.ContainsFunc(own, func(a net.Addr) bool {
+		network, isIP := a.(*net.IPNet)
+		return isIP && network.IP.Equal(address)
+	})
 }
 
 func (s SSH) callOnce(host string, r request) (reply, error) {
@@ -107,7 +130,7 @@ type connection struct {
 	stderr  diagnostics
 	replies *json.Decoder
 	stop    chan struct{}
-	ended   func() error
+	ended   func() endedError
 
 	mu       sync.Mutex
 	requests io.WriteCloser
@@ -128,8 +151,52 @@ func (d *diagnostics) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
+// connect starts a host's agent.
 func (s SSH) connect(host string) (*connection, error) {
-	c := &connection{cmd: s.command(host), stop: make(chan struct{}), stderr: diagnostics{prompts: make(chan struct{}, 1)}}
+	c, err := s.start(s.command(host), host)
+	if ended, hasEnded := errors.AsType[endedError](err); hasEnded {
+		return nil, fmt.Errorf("%w%s", err, s.adviseOnStart(ended.status))
+	} else if err != nil {
+		return nil, err
+	}
+	go c.keepAlive()
+	return c, nil
+}
+
+// The exit statuses of a command that has not started an agent.
+const (
+	statusSudoRefused = 1
+	statusUsage       = 2   // from an rhid that has no agent
+	statusNotFound    = 127 // from the shell
+)
+
+// lacksAgent reports whether an error of connect says that the host has no rhid, or one without an agent. sudo hides that.
+func (s SSH) lacksAgent(err error) bool {
+	ended, _ := errors.AsType[endedError](err)
+	return !s.Sudo && (ended.status == statusNotFound || ended.status == statusUsage)
+}
+
+// adviseOnStart returns the end of the message for an agent that has not started. sudo has one status for all its refusals.
+func (s SSH) adviseOnStart(status int) string {
+	const sudoNeeds = "; the node needs the package, a sudoers rule for rhid " + AgentCommand +
+		", and with requiretty also the line: Defaults!/usr/bin/rhid !requiretty"
+	switch {
+	case s.Sudo && status == statusSudoRefused && s.Password == nil:
+		return sudoNeeds + ". If sudo wants a password, run this at a terminal, or use --sudo-password-file"
+	case s.Sudo && status == statusSudoRefused:
+		return sudoNeeds
+	case s.Sudo && status == statusNotFound:
+		return "; install sudo there, or log in as root without --sudo"
+	case status == statusNotFound, status == statusUsage:
+		return "; install this version's package there"
+	default:
+		return ""
+	}
+}
+
+// start runs a command, answers sudo, and returns when the command has sent the greeting.
+func (s SSH) start(cmd *exec.Cmd, host string) (*connection, error) {
+	c := &connection{cmd: cmd, stop: make(chan struct{}), stderr: diagnostics{prompts: make(chan struct{}, 1)}}
 	c.cmd.Stderr = &c.stderr
 	c.cmd.WaitDelay = time.Second // an ssh master process may keep stderr open
 	stdout, err := c.cmd.StdoutPipe()
@@ -163,7 +230,6 @@ func (s SSH) connect(host string) (*connection, error) {
 				return nil, c.ended()
 			}
 			c.replies = json.NewDecoder(lines)
-			go c.keepAlive()
 			return c, nil
 		}
 	}
@@ -247,31 +313,23 @@ func (c *connection) call(r request) (reply, error) {
 
 // endedError reports that a connection has ended, with what the agent, ssh or sudo wrote to standard error.
 type endedError struct {
-	said       string
-	lacksAgent bool // The host has no rhid, or one without an agent.
+	said   string
+	status int // the exit status, which ssh passes on from the remote command
 }
 
 func (e endedError) Error() string { return e.said }
 
-// end closes the connection, waits for the agent's process, and returns an endedError.
-func (c *connection) end() error {
+// end closes the connection, and waits for the agent's process.
+func (c *connection) end() endedError {
 	close(c.stop)
 	c.requests.Close()
 	err := c.cmd.Wait()
 	said := strings.TrimSpace(strings.ReplaceAll(string(c.stderr.text), "\r", ""))
-	has := func(text string) bool { return strings.Contains(said, text) }
-	lacksAgent := has("unknown command") || has("not found")
 	switch {
 	case said == "" && err == nil:
 		said = "the connection has ended"
 	case said == "":
 		said = "the connection has ended: " + err.Error()
-	case lacksAgent:
-		said += "; install this version's package there"
-	case has("password is required"):
-		said += "; run this at a terminal, or use --sudo-password-file"
-	case has("must have a tty"):
-		said += "; add this line to sudoers there: Defaults!/usr/bin/rhid !requiretty"
 	}
-	return endedError{said: said, lacksAgent: lacksAgent}
+	return endedError{said: said, status: c.cmd.ProcessState.ExitCode()}
 }

@@ -12,7 +12,8 @@ func TestLogin(t *testing.T) {
 		`printf '\033]0;title\007'; ` + greet: "",
 		sudo + greet:                          "",
 		`printf 'account expired'`:            `the login printed "account expired"`,
-		`printf 'sudo: sorry, you must have a tty to run sudo\r\n' >&2`: "run sudo; add this line to sudoers",
+		`echo 'sudo: 抱歉' >&2; exit 1`:         "抱歉; the node needs the package, a sudoers rule",
+		`exit 127`:                            "install sudo there",
 	} {
 		s := SSH{Command: []string{"sh", "-c", script}, Sudo: true, Password: func(_ string, wrong bool) ([]byte, error) {
 			return []byte(map[bool]string{false: "mistyped", true: "right"}[wrong]), nil
@@ -23,6 +24,19 @@ func TestLogin(t *testing.T) {
 		}
 		if err == nil {
 			_ = c.ended() // as expected
+		}
+	}
+}
+
+func TestOnlyTheStatusShowsThatAHostLacksTheAgent(t *testing.T) {
+	for script, want := range map[string]bool{
+		`echo 'rhid: 未找到命令' >&2; exit 127`:            true,
+		`echo 'ssh: host not found' >&2; exit 255`:    false,
+		`echo '.profile: foo: not found' >&2; exit 1`: false,
+	} {
+		s := SSH{Command: []string{"sh", "-c", script}}
+		if _, err := s.connect("192.0.2.1"); s.lacksAgent(err) != want {
+			t.Errorf("%s: %v; want %t", script, err, want)
 		}
 	}
 }

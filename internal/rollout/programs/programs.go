@@ -43,10 +43,10 @@ func isActive(ctx context.Context, unit string) bool {
 	return systemctl(ctx, "-q", "is-active", unit) == nil
 }
 
-// Enable makes both programs start with the host.
-func Enable(ctx context.Context) error {
-	for _, unit := range []string{"nftables", "haproxy"} {
-		if systemctl(ctx, "-q", "is-enabled", unit) == nil {
+// Enable makes the programs that load these files start with the host. The keys are the files' paths.
+func Enable(ctx context.Context, files map[string][]byte) error {
+	for path, unit := range map[string]string{FirewallFile: "nftables", ProxyFile: "haproxy"} {
+		if _, isPushed := files[path]; !isPushed || systemctl(ctx, "-q", "is-enabled", unit) == nil {
 			continue
 		}
 		if err := systemctl(ctx, "-q", "enable", unit); err != nil {
