@@ -32,6 +32,7 @@ type Host struct {
 	Pid   int    // of its first process
 	Group string // its control group
 
+	User    string    // who types the commands of Stdout; "" for root
 	Network *lab.Node // whose network it uses; nil for one of its own
 }
 

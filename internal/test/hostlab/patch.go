@@ -7,7 +7,7 @@ import (
 	"rhid/internal/test/testfile"
 )
 
-// Patch applies a page's change to the file in /root that its first line names.
+// Patch applies a page's change to the file in the user's home that its first line names.
 func (h *Host) Patch(change string) {
 	h.T.Helper()
 	h.replaceLines(change, func(removed, added string) (from, to string) { return removed, added })
@@ -27,7 +27,7 @@ var (
 func (h *Host) replaceLines(change string, direction func(removed, added string) (from, to string)) {
 	h.T.Helper()
 	name, _, _ := strings.Cut(strings.TrimPrefix(change, "# "), "\n")
-	content := testfile.Read(h.T, h.File("/root"), name)
+	content := testfile.Read(h.T, h.File(h.Home()), name)
 	for _, hunk := range hunks.FindAllStringSubmatch(change, -1) {
 		// Each line begins with its line break, because a comment may follow the last.
 		from, to := direction(signs.ReplaceAllString(hunk[1]+hunk[2], "\n${1}"), signs.ReplaceAllString(hunk[1]+hunk[3], "\n${1}"))
@@ -40,5 +40,5 @@ func (h *Host) replaceLines(change string, direction func(removed, added string)
 			h.T.Fatalf("%s lacks %q:\n%s", name, from, content)
 		}
 	}
-	testfile.Write(h.T, h.File("/root/"+name), content, 0o644)
+	h.WriteInHome(name, content, 0o644)
 }

@@ -59,6 +59,8 @@ type Reader struct {
 	Varies *regexp.Regexp       // what differs between runs besides times; may be nil
 	Rhid   map[string]*lab.Proc // by host
 
+	Desk string // the host with the files that a page edits; by default lb-bj-1
+
 	HasEchoServers bool                                   // The servers hold terminals' connections, and do not speak HTTP.
 	Foresee        func(host, line string) (check func()) // runs before each command, and its result after it; may be nil
 }
@@ -90,7 +92,7 @@ func (r *Reader) Read(page string) string {
 		case kind == "yaml":
 			testfile.Write(r.T, r.Hosts["lb-bj-1"].File("/root/rhid.yaml"), text, 0o644)
 		case kind == "diff fragment":
-			r.Hosts["lb-bj-1"].Patch(text)
+			r.Hosts[cmp.Or(r.Desk, "lb-bj-1")].Patch(text)
 		case kind == "sh" && scriptName.MatchString(text):
 			testfile.Write(r.T, r.Hosts["lb-bj-1"].File(scriptName.FindStringSubmatch(text)[1]), text, 0o644)
 		case kind == "console":
@@ -133,15 +135,26 @@ const (
 	AnyOutput = "..."
 )
 
+var bySSH = regexp.MustCompile(`(?s)^ssh (\S+) sudo (.*)$`)
+
+// unwrapSSH returns the host on which a command takes effect, and the command that runs there.
+func unwrapSSH(host, line string) (target, command string) {
+	if m := bySSH.FindStringSubmatch(line); m != nil {
+		return m[1], m[2]
+	}
+	return host, line
+}
+
 // Enter runs a command and compares its output with the page. Read-only commands are retried until they match.
 func (r *Reader) Enter(host, line, shown string) string {
 	r.T.Helper()
 	check := func() {}
+	target, command := unwrapSSH(host, line)
 	if r.Foresee != nil {
-		check = r.Foresee(host, line)
+		check = r.Foresee(target, command)
 	}
 	began := time.Now()
-	readOnly := regexp.MustCompile(`^(rhid (status|doctor|explain|plan|audit)|vtysh -c|curl|promtool query)`).MatchString(line)
+	readOnly := regexp.MustCompile(`^(rhid (status|doctor|explain|plan|audit)|vtysh -c|curl|promtool query)`).MatchString(command)
 	last := "none"
 	for {
 		printed, err := r.Run(host, line)
@@ -191,11 +204,13 @@ var (
 	fromRouter = regexp.MustCompile(`^scp tor[a-z0-9-]*:\S+ \.$`)
 )
 
-// Run runs a command as root in /root. It emulates scp with routers, which have no sshd, their sysctl, a reboot,
+// Run runs a command as a host's user, in that user's home. It emulates scp with routers, which have no sshd, their sysctl, a reboot,
 // and systemd where there is none.
 func (r *Reader) Run(host, line string) (string, error) {
 	r.T.Helper()
-	n := r.Lab.Node(host)
+	if target, command := unwrapSSH(host, line); command == "reboot" {
+		host, line = target, command
+	}
 	words := strings.Fields(line)
 	switch h := r.Hosts[host]; {
 	case toRouter.MatchString(line):
@@ -203,10 +218,10 @@ func (r *Reader) Run(host, line string) (string, error) {
 		return "", nil
 	case fromRouter.MatchString(line):
 		router, file, _ := strings.Cut(words[1], ":")
-		testfile.Write(r.T, h.File("/root/"+file), r.Must(router, "cat "+file), 0o600)
+		h.WriteInHome(file, r.Must(router, "cat "+file), 0o600)
 		return "", nil
 	case words[0] == "systemctl" && h == nil:
-		r.restartRhid(n)
+		r.restartRhid(r.Lab.Node(host))
 		return "", nil
 	case words[0] == "sysctl":
 		settings := words[2:]
@@ -215,7 +230,7 @@ func (r *Reader) Run(host, line string) (string, error) {
 		}
 		for _, setting := range settings {
 			key, value, _ := strings.Cut(setting, "=")
-			n.Sysctl(key, value)
+			r.Lab.Node(host).Sysctl(key, value)
 		}
 		return "", nil
 	case words[0] == "reboot":
@@ -229,6 +244,7 @@ func (r *Reader) Run(host, line string) (string, error) {
 	case h != nil:
 		return h.Stdout(line)
 	}
+	n := r.Lab.Node(host)
 	if strings.HasPrefix(line, "vtysh -f") {
 		// The page omits vtysh's progress lines. Its complaints contain "% " and may exit 0.
 		out, err := n.Run("sh", "-c", "exec 2>&1; cd /root && "+line)
