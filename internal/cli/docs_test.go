@@ -134,7 +134,7 @@ var (
 	inline = regexp.MustCompile("`rhid ([^`]+)`")
 )
 
-var savedFlags = regexp.MustCompile(`# echo ([^>]*)>cluster\.flags\n`)
+var savedFlags = regexp.MustCompile(`[#$] echo ([^>]*)>cluster\.flags\n`)
 
 // withSavedFlags puts the flags that a page saves in the file cluster.flags into the commands that read that file.
 func withSavedFlags(page string) string {
@@ -162,7 +162,7 @@ func commands(line string) [][]string {
 		case inRhid:
 			all[len(all)-1] = append(all[len(all)-1], strings.Trim(w, `[]'"`))
 		}
-		begins = w == "|" || w == "&&"
+		begins = w == "|" || w == "&&" || w == "sudo"
 	}
 	return all
 }
@@ -243,8 +243,8 @@ func validateTemplate(text string) error {
 
 // others are the programs besides rhid that the manual calls.
 var others = regexp.MustCompile(
-	`^(\./\S+|\(cd|\(umask|apt|cat|chmod|chown|cp|curl|echo|for|go|install|journalctl|ip|make|mkdir|mv|nft|openssl|printf|promtool|reboot|` +
-		`rhid-push-files|rm|scp|sed|sleep|ssh|sudo|sysctl|systemctl|tar|touch|vtysh)\s`)
+	`^(\./\S+|\(cd|\(key=\S+|\(umask|apt|cat|chmod|chown|cp|curl|dpkg|echo|for|go|install|journalctl|ip|make|mkdir|mv|nft|openssl|` +
+		`printf|promtool|reboot|rhid-push-files|rm|scp|sed|sleep|ssh|sudo|sysctl|systemctl|tar|touch|vtysh)\s`)
 
 // validateShell reports invalid rhid commands, unknown programs, and warnings about the file of a `rhid init`.
 func validateShell(t *testing.T, text string) error {

@@ -146,7 +146,7 @@ func (p *pair) loadProductionFirewall(rules ...string) {
 	if err != nil {
 		p.t.Fatal(err)
 	}
-	_, file, found := strings.Cut(string(page), "# /root/nftables.conf\n")
+	_, file, found := strings.Cut(string(page), "# ~/nftables.conf\n")
 	if !found {
 		p.t.Fatal("the production page has no firewall")
 	}

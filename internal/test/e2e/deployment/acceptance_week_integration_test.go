@@ -15,23 +15,23 @@ import (
 func (d *deployment) runAcceptance() {
 	d.expected.mayVisit = func(bankService, string, experience) bool { return true }
 	d.expected.networkWait = 10 * time.Second // the page's RTO; a drill really withdraws the route
-	first := d.Hosts[operatorHost]
+	desk := d.Hosts[d.Desk]
 	page := strings.ReplaceAll(testfile.Read(d.T, testfile.Root(d.T), "docs/how-to/acceptance.md"), "--for 15s", "--for 5s")
 	before, after := d.cut(page, "<!-- the files are copied -->")
 	defer func() {
 		if d.T.Failed() {
-			d.T.Log(first.Ask("cat /root/acceptance/*.txt"))
+			d.T.Log(desk.Ask("cat " + desk.Home() + "/acceptance/*.txt"))
 		}
 	}()
 	d.Read(before)
 	for _, name := range []string{"tor-bj", "tor-bj2", "tor-sh", "tor-sh2", "client-bj", "client-sh"} {
 		for _, file := range strings.Fields(d.Must(name, "ls *.txt")) {
-			testfile.Write(d.T, first.File("/root/acceptance/"+file), d.Must(name, "cat "+file), 0o644)
+			desk.WriteInHome("acceptance/"+file, d.Must(name, "cat "+file), 0o644)
 		}
 	}
 	d.Read(after)
-	report := testfile.Read(d.T, first.File("/root"), "acceptance-report.txt")
-	d.T.Log(first.Run("grep -E '^(==|Drill of|RTO of|Injected|  takeover|outages|held conn|[0-9]+ problem|WARN)' /root/acceptance-report.txt"))
+	report := testfile.Read(d.T, desk.File(desk.Home()), "acceptance-report.txt")
+	d.T.Log(d.Must(d.Desk, "grep -E '^(==|Drill of|RTO of|Injected|  takeover|outages|held conn|[0-9]+ problem|WARN)' acceptance-report.txt"))
 	takeovers := map[string]bool{}
 	for _, m := range regexp.MustCompile(`(?s)Service (\w+): RTO met.*?takeover +\S+ s +by (\S+)`).FindAllStringSubmatch(report, -1) {
 		takeovers[m[1]+" on "+m[2]] = true

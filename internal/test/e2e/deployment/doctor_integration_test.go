@@ -84,7 +84,8 @@ func (d *deployment) judgeCommand(asked string, f *control.Finding, faulty []str
 	}
 }
 
-// restoreWithOldKey restores a node's state from a backup that is older than the gossip key. Doctor's command must repair it.
+// restoreWithOldKey restores a node's state from a backup that is older than the gossip key. Doctor must find that, and
+// the job must repair it. Doctor's own command is for nodes that can log in to each other.
 func (d *deployment) restoreWithOldKey() {
 	const node, backup = "lb-bj-2", "/root/old-state.tgz"
 	d.Must(node, "tar -C / --exclude=journal -czf "+backup+" var/lib/rhid")
@@ -101,7 +102,7 @@ func (d *deployment) restoreWithOldKey() {
 	if !strings.HasPrefix(repair, "ssh ") {
 		d.T.Fatalf("doctor has no command that repairs %s, but %q", node, repair)
 	}
-	d.Must(operatorHost, repair)
+	d.follow(d.job("Give a node the current gossip key"))
 	d.Enter(operatorHost, "rhid status | grep -o '"+healthySignal+"'", healthySignal)
 	d.Enter(operatorHost, "rhid undrain node:"+node+" --wait 2m", hostlab.AnyOutput)
 }

@@ -144,7 +144,7 @@ func (d *deployment) blockStandby() {
 	}
 	d.Enter(operatorHost, "rhid undrain node:"+atm.main+" --wait 2m", hostlab.AnyOutput)
 	time.Sleep(pageWait - time.Since(reported))
-	d.Must(operatorHost, "rhid-push-files --overwrite")
+	d.Must(d.Desk, d.push()+" --overwrite")
 }
 
 func (d *deployment) awaitBlockedStandby() {
@@ -175,7 +175,7 @@ func (d *deployment) closePortsEverywhere() {
 		d.Must(s.main, fmt.Sprintf("nft add rule inet filter input tcp dport 800%d accept", s.number))
 		d.awaitAnswersFrom(d.service(s.name), s.main)
 	}
-	d.Must(operatorHost, "rhid-push-files --overwrite")
+	d.Must(d.Desk, d.push()+" --overwrite")
 	d.failBack()
 	d.expected.outageLimits[atm.name] = time.Since(atmClosed) // "until you act"
 	d.expected.outageLimits[counter.name] = time.Since(counterClosed)
@@ -196,10 +196,9 @@ func (d *deployment) closePortEverywhere(s bankService) (closed time.Time) {
 
 // loseHost lets a host lose its power, and restores it from a backup as the jobs page says.
 func (d *deployment) loseHost() {
-	const node, backup = "lb-bj-2", "/root/rhid-backup.tgz"
+	const node = "lb-bj-2"
 	backUp, restore := d.cut(d.job("Back up and restore"), "<!-- "+node+" is lost -->")
 	d.follow(backUp)
-	archive := testfile.Read(d.T, d.Hosts[node].File("/"), backup)
 	d.failOver(fault{
 		subject: "node:" + node, nodes: []string{node}, wait: silentHostWait, alarm: control.AlarmNodeDead, estimate: silentHost,
 		inside: faultOn(control.AlarmIsolated, node),
@@ -210,39 +209,38 @@ func (d *deployment) loseHost() {
 	})
 	d.workWithout(node)
 	d.replaceHost(node)
-	testfile.Write(d.T, d.Hosts[node].File(backup), archive, 0o600)
 	d.Lab.Unblackhole(node + ":eth1")
 	d.Lab.Unblackhole(node + ":eth2")
 	d.follow(restore)
-	d.Must(node, "test -s nftables.conf -a -s haproxy-beijing.cfg -a -s haproxy-shanghai.cfg")
-	d.Must("lb-sh-1", "rhid-push-files")
+	d.Must(d.Desk, d.push())
 	d.failBack()
 }
 
-// workWithout does jobs while a host is dead, from another node than the usual one. The first repairs a firewall,
+// workWithout does jobs while a host is dead. The first repairs a firewall,
 // on a node that comes after the dead one in the list. Each job must work, or name the dead host.
 func (d *deployment) workWithout(dead string) {
 	const nightShift, broken = "lb-sh-1", "lb-sh-2"
+	const rollout = "rhid rollout --sudo --from " + nightShift
 	d.closePort(broken, atm)
 	for line, want := range map[string]string{
-		"rhid-push-files --overwrite": "not updated: " + dead + ";",
-		"rhid keys rotate":            dead,
-		"rhid rollout --dry-run":      "--skip " + dead,
+		d.push() + " --overwrite":                      "not updated: " + dead + ";",
+		"ssh " + nightShift + " sudo rhid keys rotate": dead,
+		rollout + " --dry-run":                         "--skip " + dead,
 	} {
-		if out, err := d.Run(nightShift, line); err == nil || !strings.Contains(err.Error(), want) {
+		if out, err := d.Run(d.Desk, line); err == nil || !strings.Contains(err.Error(), want) {
 			d.T.Errorf("%s must fail and say %q, but: %v\n%s", line, want, err, out)
 		}
 	}
 	d.Must(broken, "nft list table inet filter | grep -q 'dport 8001 '")
-	d.Must(nightShift, "rhid rollout --skip "+dead)
+	d.Must(d.Desk, rollout+" --skip "+dead)
 }
 
-// replaceHost boots a host that has only the package and the old ssh keys. The lab keeps the host's network namespace,
+// replaceHost boots a host that has only the operator's account and the old host keys. The lab keeps the host's network namespace,
 // so the old host first removes what a reboot would.
 func (d *deployment) replaceHost(name string) {
 	old := d.Hosts[name]
 	old.Run(`systemctl stop --no-block rhid; systemctl kill --signal KILL rhid; systemctl stop rhid frr haproxy
-		rhid cleanup; nft delete table inet filter; cd /; tar -czf /root/ssh.tgz root/.ssh etc/ssh etc/hosts`)
+		rhid cleanup; nft delete table inet filter; cd /; tar -czf /root/ssh.tgz etc/ssh etc/hosts`)
 	sshKeys := testfile.Read(d.T, old.File("/root"), "ssh.tgz")
 	if err := unix.Kill(old.Pid, unix.SIGKILL); err != nil {
 		d.T.Fatal(err)
@@ -250,6 +248,8 @@ func (d *deployment) replaceHost(name string) {
 	h := hostlab.BootWithSSH(d.whole, d.Lab, d.deb, name)[name]
 	testfile.Write(d.T, h.File("/root/ssh.tgz"), sshKeys, 0o600)
 	h.Run("tar -C / -xzf /root/ssh.tgz")
+	h.AdmitOperator(d.Hosts[d.Desk], "NOPASSWD: ALL")
+	h.ForbidRootLogin()
 	h.StartHAProxy()
 	d.Hosts[name] = h
 }

@@ -19,6 +19,7 @@ const spareHost = "lb-bj-3"
 
 // TestWeek runs the production page and the routine jobs as printed, and then the faults that an operator meets. Clients at two
 // branches run throughout. The BGP cluster begins with the latest release and that release's page, and is upgraded.
+// That page has root work on a node. All else is done from a jump host, while root cannot log in, and no node can log in to another.
 //
 // Each step is a subtest, so -run 'TestWeek/BGP/(upgrade|node)' runs the setup and those steps alone.
 // With BGP, the other steps need those that match "upgrade".
@@ -28,8 +29,11 @@ func TestWeek(t *testing.T) {
 	t.Run("BGP", func(t *testing.T) {
 		t.Parallel()
 		d := startFreshHosts(t, "BGP", hostlab.BuildReleasedDeb(t, lab.LatestRelease), spareHost)
-		d.deliverPackage(deb)
 		d.follow(d.setupStepsOfRelease(lab.LatestRelease))
+		d.deb = deb
+		d.addJumpHost(deb)
+		d.forbidRootLogins()
+		d.follow(d.job("Move to a jump host"))
 		d.startFirstClients()
 		d.step("upgrade", d.upgrade)
 		d.runWeek()
@@ -37,21 +41,13 @@ func TestWeek(t *testing.T) {
 	t.Run("OSPF", func(t *testing.T) {
 		t.Parallel()
 		d := startFreshHosts(t, "OSPF", deb, spareHost)
-		d.deliverPackage(deb)
+		d.addJumpHost(deb)
+		d.forbidRootLogins()
 		d.follow(d.setupSteps())
 		d.startFirstClients()
 		d.step("upgrade", d.upgrade)
 		d.runWeek()
 	})
-}
-
-// deliverPackage provides the package for the upgrade, and for the hosts that join later.
-func (d *deployment) deliverPackage(deb string) {
-	d.deb = deb
-	d.Must(operatorHost, "mkdir new")
-	hostlab.Output(d.T, "cp", deb, d.Hosts[operatorHost].File("/root/new/"))
-	d.Must(spareHost, "rm rhid_*.deb")
-	hostlab.Output(d.T, "cp", deb, d.Hosts[spareHost].File("/root/"))
 }
 
 // setupStepsOfRelease returns the setup from a release's production page.
@@ -98,6 +94,9 @@ func (d *deployment) runWeek() {
 	d.step("a node is restored with an old gossip key", d.restoreWithOldKey)
 	d.step("an outage, and a second outage", d.closePortsEverywhere)
 	d.step("the acceptance run", d.runAcceptance)
+	for _, node := range d.nodes() {
+		d.Must(node, "! ls "+d.Hosts[d.Desk].Home()+" | grep -e haproxy -e nftables -e nodes")
+	}
 }
 
 // job returns a section of the jobs page, for Beijing.
@@ -158,7 +157,7 @@ func (d *deployment) addNode() {
 func (d *deployment) retireNode() {
 	secrets := d.Must(operatorHost, "cat /etc/rhid/*.password /etc/rhid/viewer.token; tail -n 1 /var/lib/rhid/gossip.keys; "+
 		"sed -n 2p /etc/rhid/web.key")
-	search := "grep -rlsF -e " + strings.Join(strings.Fields(secrets), " -e ") + " /etc /root /run /tmp /var/lib/rhid* /var/log/frr"
+	search := "grep -rlsF -e " + strings.Join(strings.Fields(secrets), " -e ") + " /etc /home /root /run /tmp /var/lib/rhid* /var/log/frr"
 	if d.Hosts[spareHost].Ask(search) == "" {
 		d.T.Error("the search finds no secret on a running node")
 	}
@@ -183,7 +182,7 @@ func (d *deployment) patchBadly() {
 		unit = "frr"
 	}
 	beforeReboot, rest := d.cut(d.job("Patch and reboot a node"), "Patch the host and reboot.")
-	d.cut(rest, node+"# "+lastCommand)
+	d.cut(rest, "ssh "+node+" sudo "+lastCommand)
 	d.allowLossesAt(node)
 	d.follow(beforeReboot)
 	d.Must(node, "systemctl -q disable "+unit)
@@ -219,11 +218,11 @@ func (d *deployment) renewKeys() {
 
 func (d *deployment) renewPassword() {
 	create, inBeijing := d.cut(d.section(d.page(jobsPage), "Renew the routers' password"), "### In each site")
-	inShanghai := strings.NewReplacer("lb-bj-1#", "lb-bj-1#", "-bj", "-sh", "beijing", "shanghai").Replace(inBeijing)
+	inShanghai := strings.NewReplacer("-bj", "-sh", "beijing", "shanghai").Replace(inBeijing)
 	d.follow(create)
 	d.follow(d.withRouterUpdates(inBeijing, "bj"))
 	d.follow(d.withRouterUpdates(inShanghai, "sh"))
-	password := strings.TrimSpace(d.Must(operatorHost, "cat change/*.password && rm change/*.password"))
+	password := strings.TrimSpace(d.Must(d.Desk, "cat change/*.password && rm change/*.password"))
 	for _, router := range d.routers {
 		d.Must(router.name, "vtysh -c 'show running-config' | grep -q "+password)
 	}

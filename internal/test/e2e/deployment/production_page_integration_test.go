@@ -26,11 +26,11 @@ const (
 	twoDataCentresPage = "../../../../docs/getting-started/two-data-centres.md"
 	jobsPage           = "../../../../docs/how-to/jobs.md"
 
-	operatorHost = "lb-bj-1"
+	operatorHost = "lb-bj-1" // It answers the questions about the cluster, and root works there unless there is a jump host.
 	monitorHost  = "monitor"
 
 	// sharedConnections saves the CPU time of hundreds of logins.
-	sharedConnections = "ControlMaster auto\nControlPath /run/ssh-%C\nControlPersist 5m\nServerAliveInterval 3\n"
+	sharedConnections = "ControlMaster auto\nControlPath %d/.ssh/shared-%C\nControlPersist 5m\nServerAliveInterval 3\n"
 )
 
 // deployment is the cluster of the production page, with its monitoring, and with clients at its branches.
@@ -63,6 +63,10 @@ func TestProductionPage(t *testing.T) {
 		t.Run(protocol, func(t *testing.T) {
 			t.Parallel()
 			d := startFreshHosts(t, protocol, deb)
+			if protocol == "OSPF" { // With BGP and in the case study, root types the commands on a node.
+				d.addJumpHost(deb)
+				d.forbidRootLogins()
+			}
 			d.follow(d.setupSteps())
 			d.startFirstClients()
 			d.verifyAsPrinted(d.page(productionPage))
@@ -110,6 +114,7 @@ func newDeployment(r *hostlab.Reader, deb string, nodes []string) *deployment {
 	r.T.Helper()
 	d := &deployment{Reader: r, whole: r.T, deb: deb, began: time.Now()}
 	r.HasEchoServers = true
+	r.Desk = operatorHost
 	r.BootProxies(deb, append(nodes, monitorHost)...)
 	d.Must(monitorHost, "systemctl stop haproxy")
 	testfile.Write(r.T, d.Hosts[operatorHost].File("/root/.ssh/config"), hostlab.SSHConfig+sharedConnections, 0o600)
@@ -124,12 +129,14 @@ func (d *deployment) logf(format string, args ...any) {
 }
 
 // nodes returns the cluster's nodes, from the operator's list.
-func (d *deployment) nodes() []string { return strings.Fields(d.Must(operatorHost, "cat nodes")) }
+func (d *deployment) nodes() []string { return strings.Fields(d.Must(d.Desk, "cat nodes")) }
 
 var variantBlock = regexp.MustCompile("(?s)<!-- only: ([\\w ]+) -->\n```.*?\n```\n")
 
 // page returns a page without the blocks for other variants.
-func (d *deployment) page(path string) string { return d.selectVariant(testfile.Read(d.T, ".", path)) }
+func (d *deployment) page(path string) string {
+	return d.forDesk(d.selectVariant(testfile.Read(d.T, ".", path)))
+}
 
 func (d *deployment) selectVariant(page string) string {
 	isForeign := func(word string) bool { return !slices.Contains(d.variant, word) }
@@ -179,7 +186,7 @@ func (d *deployment) setupStepsOfCaseStudy() string {
 
 var (
 	codeBlock     = regexp.MustCompile("(?ms)^```([^\n]*)\n(.*?\n)```")
-	wholeFile     = regexp.MustCompile(`^# (/\S+)\n`)
+	wholeFile     = regexp.MustCompile(`^# (~?/\S+)\n`)
 	forEachRouter = regexp.MustCompile(`(?s)<!-- for each router -->(.*?)<!-- end -->`)
 )
 
@@ -207,6 +214,10 @@ func (d *deployment) follow(steps string) {
 	})
 	for _, block := range codeBlock.FindAllStringSubmatch(steps, -1) {
 		if file := wholeFile.FindStringSubmatch(block[2]); file != nil {
+			if name, isInHome := strings.CutPrefix(file[1], "~/"); isInHome {
+				d.Hosts[d.Desk].WriteInHome(name, block[2], 0o644)
+				continue
+			}
 			host := operatorHost
 			if strings.HasPrefix(file[1], "/etc/prometheus/") {
 				host = monitorHost
@@ -223,7 +234,7 @@ func (d *deployment) undoChanges(steps string) {
 	d.T.Helper()
 	for _, block := range slices.Backward(codeBlock.FindAllStringSubmatch(steps, -1)) {
 		if block[1] == "diff fragment" {
-			d.Hosts[operatorHost].Unpatch(block[2])
+			d.Hosts[d.Desk].Unpatch(block[2])
 		}
 	}
 }

@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
+
 	"rhid/internal/api/control"
 	"rhid/internal/test/hostlab"
 	"rhid/internal/test/lab"
@@ -43,7 +45,7 @@ func (d *deployment) replaceServer() {
 		d.T.Fatal("the job no longer describes the push")
 	}
 	d.follow(beforePush)
-	d.Must(operatorHost, "rhid-push-files")
+	d.Must(d.Desk, d.push())
 	d.logf("while the old server drains:\n%s", d.Hosts[operatorHost].Ask("rhid status servers"))
 	held := d.connectionsTo(old)
 	d.wantFailure(operatorHost, "rhid status servers --empty "+old+" --wait 2s", fmt.Sprintf("has %d connections, from %s", held, atm.main))
@@ -72,7 +74,10 @@ func (d *deployment) releaseApplication() {
 	first, rest := d.cut(d.job("Release the application"), "<!-- Shanghai's servers restart -->")
 	second, third := d.cut(rest, "<!-- Beijing's servers restart -->")
 	terminals := d.service(atm.name).terminals
+	usual := d.Must(d.Desk, "cat haproxy-*.cfg")
 	d.follow(first)
+	const colleague = "# a colleague's change\n"
+	d.Must(d.Desk, `sed -i "1i `+strings.TrimSpace(colleague)+`" haproxy-beijing.cfg && `+d.push())
 	d.restartServers("10.9.2.1", func() {})
 	d.follow(second)
 	for _, group := range terminals {
@@ -83,6 +88,9 @@ func (d *deployment) releaseApplication() {
 	}
 	d.restartServers("{ 10.9.1.1, 10.9.1.11, 10.9.1.12 }", d.connectTerminals)
 	d.follow(third)
+	if diff := cmp.Diff(colleague+usual, d.Must(d.Desk, "cat haproxy-*.cfg")); diff != "" {
+		d.T.Errorf("the release must leave the usual files, with the colleague's change (-want +got):\n%s", diff)
+	}
 	d.logf("after the release:\n%s", d.Hosts[operatorHost].Ask("rhid status servers -o wide"))
 	if d.connectionsTo("atm-3") == 0 || !slices.ContainsFunc(terminals, func(g *terminalGroup) bool { return g.Result().Losses() > 0 }) {
 		d.T.Error("the terminals have not gone from Beijing's servers to Shanghai's")
@@ -141,13 +149,13 @@ func (d *deployment) stirCounters() {
 func (d *deployment) removeBusyServer() {
 	const address = "10.9.1.1:9000"
 	held := d.connectionsTo(address)
-	d.Must(operatorHost, "mkdir usual && cp haproxy-*.cfg usual && sed -i '/server atm-1 /d' haproxy-*.cfg && rhid-push-files")
+	d.Must(d.Desk, "mkdir usual && cp haproxy-*.cfg usual && sed -i '/server atm-1 /d' haproxy-*.cfg && "+d.push())
 	d.logf("after the removal:\n%s", d.Hosts[operatorHost].Ask("rhid status servers"))
 	if _, ok := lab.Poll(faultWait, func() bool { return d.connectionsTo(address) > 0 }); !ok || held == 0 {
 		d.T.Errorf("the removed server had %d connections, and is not listed with them", held)
 	}
 	d.wantFailure(operatorHost, "rhid status servers --empty "+address+" --wait 1s", address+" has ")
-	d.Must(operatorHost, "mv usual/* . && rmdir usual && rhid-push-files")
+	d.Must(d.Desk, "mv usual/* . && rmdir usual && "+d.push())
 }
 
 // awaitStatus returns a node's status screen once it has a text.

@@ -109,7 +109,7 @@ func (d *deployment) failLastNodeOfSite() {
 	want.alsoDown = []string{stopped}
 	d.consultDoctor(want, witness, last)
 
-	d.Must(witness, "rhid-push-files --overwrite")
+	d.Must(d.Desk, d.push()+" --overwrite")
 	d.Enter(witness, "rhid failback --wait 2m", hostlab.AnyOutput)
 	d.awaitAnswersFrom(d.service(esign.name), esign.homes()...)
 	d.Must(stopped, "systemctl start rhid")
