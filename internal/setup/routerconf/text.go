@@ -204,7 +204,7 @@ func (t *text) adviseBFDBetweenSites() {
 	t.comment("Add by hand: BFD on each BGP session with another site's router. If such a link goes")
 	t.comment("silent, the router otherwise prefers the dead route to that of its own site's standby,")
 	t.comment("and this site's clients wait until the hold time of that session ends.")
-	t.comment("Make that BFD slower than the carrier's gaps, such as 300 ms x 5 for gaps of a second.")
+	t.comment("Make that BFD slower than the carrier's gaps, such as 300 ms x 6 for gaps of a second.")
 	t.comment("Otherwise each gap ends the session, which can move services and reset their connections.")
 }
 

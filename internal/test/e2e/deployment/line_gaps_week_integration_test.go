@@ -26,7 +26,7 @@ const (
 	gapsInWeek = 5
 
 	// carrierMultiplier is the one that docs/getting-started/design.md asks the network team for.
-	carrierMultiplier = 5
+	carrierMultiplier = 6
 	defaultMultiplier = 3
 )
 
