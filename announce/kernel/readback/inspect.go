@@ -42,8 +42,9 @@ type Interface struct {
 
 // Neighbour is a router or host whose hellos an interface accepts.
 type Neighbour struct {
-	ID    netip.Addr
-	State NeighbourState
+	ID      netip.Addr
+	State   NeighbourState
+	Address netip.Addr // on the link; invalid with ospf6d, whose table lacks it
 	// PointToPoint is true if it is fully adjacent, and its router LSA has a point-to-point link to this host.
 	PointToPoint bool
 }
@@ -298,9 +299,19 @@ func addNeighbours(interfaces []Interface, rows []string) {
 			})
 		})
 		if state := stateInRow(row); at >= 0 && state != "" {
-			interfaces[at].Neighbours = append(interfaces[at].Neighbours, Neighbour{ID: id, State: state})
+			interfaces[at].Neighbours = append(interfaces[at].Neighbours, Neighbour{ID: id, State: state, Address: firstAddress(fields[1:])})
 		}
 	}
+}
+
+// firstAddress returns the first of some words that is an IP address. It is invalid if none is.
+func firstAddress(words []string) netip.Addr {
+	for _, word := range words {
+		if address, err := netip.ParseAddr(word); err == nil {
+			return address
+		}
+	}
+	return netip.Addr{}
 }
 
 // stateInRow returns the state in a row of a neighbour table, or "" for a neighbour that has not been heard.

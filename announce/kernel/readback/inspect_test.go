@@ -43,6 +43,13 @@ func TestInterfacesAndNeighboursOfEachDaemon(t *testing.T) {
 		"10.1.0.2\t  0\t2-Way/Other\t34.8\teth1  fe80::2":                       parseBIRDInterfaces(strings.Split(birdInterfaces, "\n")),
 	} {
 		addNeighbours(got, []string{"Neighbor ID Pri State", row})
+		address := netip.Addr{} // ospf6d's table has none
+		for _, shown := range []string{"10.1.0.2", "fe80::2"} {
+			if strings.Contains(row, " "+shown) {
+				address = netip.MustParseAddr(shown)
+			}
+		}
+		want[0].Neighbours[0].Address = address
 		if diff := cmp.Diff(want, got, cmpopts.EquateComparable(netip.Addr{})); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", row, diff)
 		}
