@@ -139,6 +139,7 @@ func (a *Agent) handle(ctx context.Context, r request) (answer reply, err error)
 		a.host.TellsOutages = true
 		a.host.TakesPushes = true
 		a.host.TakesPartialPushes = true
+		a.host.Rehearses = true
 		answer.Host = &a.host
 		err = a.inspect(ctx, &r)
 	case r.Op == opHistory, r.Op == opFetch:
@@ -164,6 +165,10 @@ func (a *Agent) handle(ctx context.Context, r request) (answer reply, err error)
 		answer.Note, err = s.apply(ctx)
 	case r.Op == opKnock && r.Knock != nil:
 		answer.Knocked = r.Knock.try(ctx)
+	case r.Op == opUplinks:
+		answer.Uplinks, err = a.runningNode().Uplinks(ctx)
+	case r.Op == opRehearse && r.Rehearsal != nil:
+		err = a.rehearse(ctx, r.Rehearsal)
 	case r.Push != nil, r.Op == opPushServers:
 		return a.handlePush(ctx, &r)
 	case r.Op == opCommit, r.Op == opRollBack:

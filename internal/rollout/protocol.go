@@ -4,6 +4,7 @@
 package rollout
 
 import (
+	"net/netip"
 	"time"
 
 	"rhid/internal/api/control"
@@ -53,8 +54,9 @@ type request struct {
 
 	Plan *planRequest `json:"plan,omitempty"` // with a preview
 
-	Push  *pushChange `json:"push,omitempty"`
-	Knock *knock      `json:"knock,omitempty"`
+	Push      *pushChange       `json:"push,omitempty"`
+	Knock     *knock            `json:"knock,omitempty"`
+	Rehearsal *rehearsalRequest `json:"rehearsal,omitempty"`
 
 	Last time.Duration `json:"last_ns,omitempty"` // how far back the outages are wanted; the hosts' clocks may differ
 }
@@ -83,9 +85,10 @@ type reply struct {
 
 	Outages []control.ServiceOutage `json:"outages,omitempty"`
 
-	PushState  *pushState  `json:"push_state,omitempty"`
-	PushResult *pushResult `json:"push_result,omitempty"`
-	Knocked    knockResult `json:"knocked,omitempty"`
+	PushState  *pushState   `json:"push_state,omitempty"`
+	PushResult *pushResult  `json:"push_result,omitempty"`
+	Knocked    knockResult  `json:"knocked,omitempty"`
+	Uplinks    []netip.Addr `json:"uplinks,omitempty"`
 }
 
 // hostState is a node before the rollout.
@@ -112,6 +115,7 @@ type hostState struct {
 
 	// TakesPartialPushes means that the agent leaves a program alone for which a push has no file.
 	TakesPartialPushes bool `json:"takes_partial_pushes,omitempty"`
+	Rehearses          bool `json:"rehearses,omitempty"` // The agent knows opUplinks and opRehearse, unlike that of 0.10.0.
 }
 
 // inForce reports whether the node runs the configuration that is in its files.

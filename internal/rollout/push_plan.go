@@ -50,7 +50,7 @@ func (p *Push) Prepare(context.Context) (err error) {
 	slices.SortStableFunc(p.nodes, func(a, b *pushNode) int {
 		return cmp.Or(cmp.Compare(a.state.Sessions, b.state.Sessions), cmp.Compare(a.activeServices(), b.activeServices()))
 	})
-	return nil
+	return p.rehearse()
 }
 
 func (p *Push) readDirectory() (err error) {
@@ -88,7 +88,7 @@ func (p *Push) connect() error {
 	return nil
 }
 
-// inspect starts a node's agent. It lends this program to a node that has no rhid.
+// inspect starts a node's agent. It lends this program to a node that has no rhid, or whose rhid cannot rehearse a firewall.
 func (p *Push) inspect(n *pushNode) error {
 	start := func(ssh SSH) (err error) {
 		n.agent, err = ssh.connect(n.Node)
@@ -100,10 +100,12 @@ func (p *Push) inspect(n *pushNode) error {
 		return err
 	}
 	err := start(p.SSH)
+	lending := p.SSH
+	lending.lendsProgram = true
 	if p.SSH.lacksAgent(err) {
-		lending := p.SSH
-		lending.lendsProgram = true
 		err = start(lending)
+	} else if err == nil && !n.host.Rehearses && p.files.hasFirewall() && !p.SSH.Sudo {
+		err = n.replaceAgent(start, lending, p.SSH)
 	}
 	if err != nil {
 		return err

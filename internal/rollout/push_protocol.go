@@ -10,6 +10,8 @@ const (
 	opPushApply   operation = "push-apply"
 	opPushServers operation = "push-servers" // compares the servers with those before opPushApply
 	opKnock       operation = "knock"        // opens a TCP connection to another node
+	opUplinks     operation = "uplinks"      // asks for the addresses from which the node sends its probes
+	opRehearse    operation = "rehearse"     // fails if a firewall would drop what the node needs
 )
 
 // pushChange is one node's part of a push.

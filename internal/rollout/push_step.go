@@ -150,6 +150,9 @@ func (s *pushStep) apply(ctx context.Context) (*pushResult, error) {
 	// A proxy that was stopped, or that cannot load the file which it has had all along, is no news about the new files.
 	proxyWasFaulty := !programs.ProxyRuns(ctx) || (!s.replaces(programs.ProxyFile) && !programs.ProxyRunsItsFile(ctx))
 	s.servers = programs.Servers(ctx)
+	if result.LoadsFirewall {
+		s.firewall.NotePreviousFile(ctx)
+	}
 	for path, content := range s.wanted {
 		if err := s.files.write(file{Path: path, Content: content, isPublic: true}); err != nil {
 			return &pushResult{Obstacle: errors.Join(err, s.files.undo()).Error()}, nil

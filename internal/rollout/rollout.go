@@ -280,6 +280,9 @@ func (r *Rollout) verify(ctx context.Context, n *node, want *expectation) error 
 		}
 		r.last = n
 		n.status = answer.Status
+		if broken := want.brokenSessions(answer.Status); broken != nil {
+			return errors.New(firstLines(broken))
+		}
 		outages, pending := want.unmet(answer.Status)
 		now := time.Now()
 		all := slices.Concat(outages, pending)

@@ -29,6 +29,8 @@ type expectation struct {
 	// isPush means that the step has changed the firewall or HAProxy. A handover is then the result of a repair, and no harm.
 	isPush     bool
 	watchUntil time.Time // The step is not verified earlier, because its harm would not have shown yet.
+
+	changesFirewall bool // Then before is not nil.
 }
 
 // unmet compares a status with the expectation. It returns the outages that clients suffer, and the other conditions
@@ -111,6 +113,29 @@ func (e *expectation) unmetSessions(now *control.Status) (pending []string) {
 		}
 	}
 	return pending
+}
+
+// brokenSessions lists the sessions that have ended since a change of the firewall, even if they are back. They are on the node's
+// own LAN, so the WAN's losses are no excuse.
+func (e *expectation) brokenSessions(now *control.Status) (broken []string) {
+	if !e.changesFirewall {
+		return nil
+	}
+	for i := range now.Neighbours {
+		n := &now.Neighbours[i]
+		at := slices.IndexFunc(e.before.Neighbours, func(old control.Neighbour) bool { return old.Address == n.Address })
+		if at < 0 {
+			continue
+		}
+		old := &e.before.Neighbours[at]
+		if old.BFD != nil && n.BFD != nil && old.BFD.State == "up" && n.BFD.Flaps > old.BFD.Flaps {
+			broken = append(broken, fmt.Sprintf("BFD with router %s has gone down since the new rules were loaded", n.Address))
+		}
+		if old.Established && n.Flaps > old.Flaps {
+			broken = append(broken, fmt.Sprintf("the session with router %s has ended since the new rules were loaded", n.Address))
+		}
+	}
+	return broken
 }
 
 // findOutage says why the clients of a service fail, or returns "". A service without a route counts at once, although

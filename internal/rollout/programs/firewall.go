@@ -2,6 +2,7 @@ package programs
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -9,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"rhid/internal/rollout/rehearsal"
 	"rhid/internal/sys/owned"
 )
 
@@ -59,32 +61,173 @@ func CheckFirewall(ctx context.Context, path string) error {
 
 var flushesRuleset = regexp.MustCompile(`(?m)^\s*flush ruleset`)
 
-// FirewallRunsItsFile reports whether the kernel has the tables that FirewallFile creates in an empty network namespace. Rules that
-// cannot be loaded there, such as "iif eth1", count as different.
+// loadRules gives nft a text. On a stage, that changes only the stage's rules.
+func loadRules(ctx context.Context, rules []byte) error {
+	_, err := run(ctx, rules, "nft", "-f", "-")
+	return err
+}
+
+// tablesAtBoot returns the tables that a file creates in an empty rule set. It must be called on a stage.
+func tablesAtBoot(ctx context.Context, rules []byte) (tables, error) {
+	if err := loadRules(ctx, append([]byte("flush ruleset;"), rules...)); err != nil {
+		return nil, err
+	}
+	return runningTables(ctx)
+}
+
+// readInstalled returns FirewallFile and its tables.
+func readInstalled(ctx context.Context) (rules []byte, created tables, _ error) {
+	rules, err := os.ReadFile(FirewallFile)
+	if err != nil {
+		return nil, nil, err
+	}
+	err = rehearsal.OnStage(func(*rehearsal.Stage) (err error) {
+		created, err = tablesAtBoot(ctx, rules)
+		return err
+	})
+	return rules, created, err
+}
+
+// learnedElements matches the elements of a set that the rules fill, or whose elements expire.
+var learnedElements = regexp.MustCompile(`(\t\tflags .*(?:dynamic|timeout).*\n(?:\t\t.*\n)*?)\t\telements = \{[^}]*\}\n`)
+
+// differingFrom returns the names of the wanted tables that are missing here, or have other rules.
+func (t tables) differingFrom(wanted tables) (names []string) {
+	for _, name := range slices.Sorted(maps.Keys(wanted)) {
+		if learnedElements.ReplaceAllString(t[name], "$1") != learnedElements.ReplaceAllString(wanted[name], "$1") {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// FirewallRunsItsFile reports whether the kernel has the tables that FirewallFile creates.
 func FirewallRunsItsFile(ctx context.Context) bool {
-	content, err := os.ReadFile(FirewallFile)
+	rules, wanted, err := readInstalled(ctx)
 	if err != nil || !isActive(ctx, "nftables") {
 		return false
 	}
-	listing, err := run(ctx, nil, "unshare", "--net", "sh", "-ec", "nft -f "+FirewallFile+"; nft -s list ruleset")
-	if err != nil {
-		return false
-	}
-	wanted := parseTables(listing)
 	running, err := runningTables(ctx)
-	if !flushesRuleset.Match(content) { // Only a file that flushes the rule set asks for the end of every other table.
-		maps.DeleteFunc(running, func(name, _ string) bool { return wanted[name] == "" })
+	// Only a file that flushes the rule set asks for the end of every other table.
+	hasSurplus := flushesRuleset.Match(rules) && len(running) > len(wanted)
+	return err == nil && !hasSurplus && running.differingFrom(wanted) == nil
+}
+
+// RehearseFirewall returns those of some flows that the running rules admit, but that would be dropped after a reload with new rules.
+// It returns an error if that reload would leave old rules behind. It changes nothing on the host.
+func RehearseFirewall(ctx context.Context, rules []byte, needs []rehearsal.Flow) (lost []rehearsal.Flow, _ error) {
+	running, err := runningTables(ctx)
+	if err != nil {
+		return nil, err
 	}
-	return err == nil && maps.Equal(running, wanted)
+	_, previous, _ := readInstalled(ctx) //nolint:errcheck // a missing or broken file has created no table
+	err = rehearsal.OnStage(func(stage *rehearsal.Stage) (err error) {
+		lost, err = reload{running: running, previous: previous, rules: rules}.rehearse(ctx, stage, needs)
+		return err
+	})
+	return lost, err
+}
+
+// reload is a change of the rules that is played on a stage.
+type reload struct {
+	running  tables // in the host's kernel
+	previous tables // those that the installed file creates
+	rules    []byte // the new file
+	wanted   tables // those that it creates
+}
+
+func (r reload) rehearse(ctx context.Context, stage *rehearsal.Stage, needs []rehearsal.Flow) ([]rehearsal.Flow, error) {
+	wanted, err := tablesAtBoot(ctx, r.rules)
+	if err != nil {
+		return nil, fmt.Errorf("the file could not be loaded at the next boot: %w", err)
+	}
+	r.wanted = wanted
+	if err := r.checkLeftovers(ctx); err != nil {
+		return nil, err
+	}
+	if err := stage.Prepare(needs); err != nil {
+		return nil, err
+	}
+	after, err := stage.Admitted(needs, func() error { return r.loadAfter(ctx) })
+	if err != nil {
+		return nil, err
+	}
+	refused := slices.DeleteFunc(slices.Clone(needs), func(f rehearsal.Flow) bool { return after[f] })
+	before, err := stage.Admitted(refused, func() error { return r.loadBefore(ctx) })
+	return slices.DeleteFunc(refused, func(f rehearsal.Flow) bool { return !before[f] }), err
+}
+
+// loadBefore gives the stage the host's tables. It leaves out those that nft can list but not read, as some of iptables-nft are.
+func (r reload) loadBefore(ctx context.Context) error {
+	if err := loadRules(ctx, []byte("flush ruleset\n")); err != nil {
+		return err
+	}
+	for _, text := range r.running {
+		_ = loadRules(ctx, []byte(text)) //nolint:errcheck // see above
+	}
+	return nil
+}
+
+func (r reload) loadAfter(ctx context.Context) error {
+	if err := r.loadBefore(ctx); err != nil {
+		return err
+	}
+	if err := loadRules(ctx, r.rules); err != nil {
+		return err
+	}
+	return deleteAbandoned(ctx, r.previous, r.wanted)
+}
+
+// deleteAbandoned deletes the tables of a previous file that the new one lacks, which a reload would keep until the next boot.
+// It spares a table that another program has changed.
+func deleteAbandoned(ctx context.Context, previous, wanted tables) error {
+	running, err := runningTables(ctx)
+	if err != nil {
+		return err
+	}
+	changed := running.differingFrom(previous)
+	for name := range previous {
+		if wanted[name] == "" && !slices.Contains(changed, name) {
+			err = errors.Join(err, loadRules(ctx, []byte("delete table "+name+"\n")))
+		}
+	}
+	return err
+}
+
+// checkLeftovers demands that the reload gives the file's tables the same rules as the next boot does.
+func (r reload) checkLeftovers(ctx context.Context) error {
+	if err := r.loadAfter(ctx); err != nil {
+		return err
+	}
+	reloaded, err := runningTables(ctx)
+	if err != nil {
+		return err
+	}
+	stale := reloaded.differingFrom(r.wanted)
+	if stale == nil {
+		return nil
+	}
+	return fmt.Errorf("a reload would keep the old rules of the table %s, because the file does not delete it; "+
+		"begin the file with the lines \"table %[1]s\" and \"delete table %[1]s\"", stale[0])
 }
 
 // Firewall is one reload of nftables.
 type Firewall struct {
-	undo string // commands for nft
+	previous tables // those of the file that is replaced
+	undo     string // commands for nft
 }
 
-// Load makes nftables load FirewallFile.
+// NotePreviousFile must be called before FirewallFile is replaced.
+func (f *Firewall) NotePreviousFile(ctx context.Context) {
+	_, f.previous, _ = readInstalled(ctx) //nolint:errcheck // a missing or broken file has created no table
+}
+
+// Load makes nftables load FirewallFile. It returns an error unless the kernel then has that file's rules.
 func (f *Firewall) Load(ctx context.Context) error {
+	_, wanted, err := readInstalled(ctx)
+	if err != nil {
+		return err
+	}
 	before, err := runningTables(ctx)
 	if err != nil {
 		return err
@@ -92,9 +235,14 @@ func (f *Firewall) Load(ctx context.Context) error {
 	if err := systemctl(ctx, "reload-or-restart", "nftables"); err != nil {
 		return err // A rule set is loaded whole or not at all.
 	}
+	deleteErr := deleteAbandoned(ctx, f.previous, wanted)
 	after, err := runningTables(ctx)
 	f.undo = commandsToRestore(before, after)
-	return err
+	if differing := after.differingFrom(wanted); err == nil && differing != nil {
+		return fmt.Errorf("after the reload, the kernel's table %s is not that of %s; see whether the unit loads another file, "+
+			"with systemctl cat nftables, and make that file include this one", differing[0], FirewallFile)
+	}
+	return errors.Join(deleteErr, err)
 }
 
 // Undo returns to the rules that ran before Load. The previous file would not do: the rules may have differed from it, and it would not
@@ -103,7 +251,7 @@ func (f *Firewall) Undo(ctx context.Context) error {
 	if f.undo == "" {
 		return nil
 	}
-	if _, err := run(ctx, []byte(f.undo), "nft", "-f", "-"); err == nil {
+	if loadRules(ctx, []byte(f.undo)) == nil {
 		return nil
 	}
 	return systemctl(ctx, "reload-or-restart", "nftables")
