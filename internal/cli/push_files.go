@@ -78,7 +78,7 @@ and nothing was changed.`,
 	f := cmd.Flags()
 	f.BoolVar(&dryRun, "dry-run", false, "only show the differences and the reloads")
 	f.BoolVar(&push.Force, "force", false, "reload the programs everywhere, even if nothing has changed")
-	f.BoolVar(&push.Overwrite, "overwrite", false, "discard the edits that were made to the installed files on the nodes")
+	f.BoolVar(&push.Overwrite, "overwrite", false, "discard edits of the installed files, and other people's changes that your files lack")
 	f.IntVar(&push.Revision, "revision", 0, "return to these earlier files, also in the current directory")
 	return cmd
 }

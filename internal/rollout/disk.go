@@ -195,8 +195,8 @@ func (d disk) put(f file) error {
 	defer root.Close()
 	mode := fs.FileMode(0o640)
 	owner := daemonOwner()
-	if f.isPublic {
-		mode = 0o644
+	if f.ownMode != 0 {
+		mode = f.ownMode
 		owner = nil
 	} else if f.Private {
 		mode = 0o600

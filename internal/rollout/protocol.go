@@ -4,6 +4,7 @@
 package rollout
 
 import (
+	"io/fs"
 	"net/netip"
 	"time"
 
@@ -126,7 +127,7 @@ type file struct {
 	Content []byte `json:"content"`
 	Private bool   `json:"private,omitempty"` // a secret, which only the daemon's user may read
 
-	isPublic bool // If the file is new, it belongs to root, and all may read it.
+	ownMode fs.FileMode // If it is set and the file is new, the file gets this mode, and belongs to this process's user.
 }
 
 // role is what a rollout does with a node.

@@ -23,7 +23,7 @@ type Push struct {
 	Who       string // for the history
 
 	Force          bool // reload even a program that runs with its file
-	Overwrite      bool // discard edits of the installed files
+	Overwrite      bool // discard edits of the installed files, and changes that the operator's files lack
 	UpdatesMonitor bool
 
 	SSH    SSH
@@ -35,6 +35,7 @@ type Push struct {
 
 	cfg         *config.Config
 	files       fileSet
+	modes       fileModes
 	monitor     string
 	records     []storedRevision // The last one has the new files.
 	nodes       []*pushNode      // those that take part, in the order of their steps
@@ -128,7 +129,8 @@ func (p *Push) takeStep(ctx context.Context, n *pushNode) error {
 	if !n.result.loadsAnything() {
 		return nil
 	}
-	return p.verify(ctx, n, before)
+	before.leaveOut(n.result.Excused)
+	return p.verifyOwnHarm(ctx, n, before)
 }
 
 // updateDirectory records that the operator's files are in force. After a return to a revision, it also writes that revision's files.

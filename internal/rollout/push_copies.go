@@ -5,7 +5,6 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
-	"slices"
 )
 
 // workingCopies is the operator's directory on one node. Each node has the files there, so that the operator can work on any.
@@ -39,8 +38,11 @@ func (c *workingCopies) update(revision Revision) error {
 			errs = append(errs, os.Rename(path, path+".old"))
 		}
 	}
-	for _, f := range slices.Concat(c.Files, c.Lists) {
-		errs = append(errs, c.files.write(file{Path: filepath.Join(c.Directory, f.Path), Content: f.Content, isPublic: true}))
+	for _, f := range c.Files {
+		errs = append(errs, c.files.writeOwn(filepath.Join(c.Directory, f.Path), f.Content, c.Modes.of(f.Path, privateMode)))
+	}
+	for _, f := range c.Lists {
+		errs = append(errs, c.files.writeOwn(filepath.Join(c.Directory, f.Path), f.Content, publicMode))
 	}
 	if err := errors.Join(errs...); err != nil {
 		return err

@@ -91,7 +91,7 @@ func readFileSet(dir string, sites []string) (set fileSet, _ error) {
 	}
 	slices.Sort(names)
 	for _, name := range names {
-		content, _, err := disk{}.read(filepath.Join(dir, name))
+		content, err := readPushed(disk{}, filepath.Join(dir, name))
 		if err == nil {
 			set = append(set, file{Path: name, Content: content})
 		} else if !errors.Is(err, fs.ErrNotExist) {
@@ -99,6 +99,27 @@ func readFileSet(dir string, sites []string) (set fileSet, _ error) {
 		}
 	}
 	return set, nil
+}
+
+// maxPushedBytes is the largest file of a push. An agent holds several revisions of each file at once.
+const maxPushedBytes = 8 << 20
+
+// readPushed reads one of the files of a push, unless it is too large.
+func readPushed(d disk, path string) ([]byte, error) {
+	if info, err := os.Stat(path); err == nil && info.Size() > maxPushedBytes {
+		return nil, fmt.Errorf("%s has %.1f MiB, and a push carries at most %d MiB in a file; move long lists into a file that this one "+
+			"includes or names, and copy that yourself", path, float64(info.Size())/(1<<20), maxPushedBytes>>20)
+	}
+	content, _, err := d.read(path)
+	return content, err
+}
+
+// nameInstalledAt returns the name of the file that a site's nodes install at a path.
+func (s fileSet) nameInstalledAt(path, site string) string {
+	if path == programs.FirewallFile {
+		return firewallName
+	}
+	return s.proxyName(site)
 }
 
 func sitesOf(cfg *config.Config) (sites []string) {

@@ -38,35 +38,44 @@ func (p *Push) checkNotStale() error {
 		return nil
 	}
 	origin, isKnown, err := p.origin()
-	if err != nil || !isKnown {
+	switch {
+	case err != nil:
 		return err
+	case !isKnown && p.Overwrite:
+		return nil
+	case !isKnown:
+		return fmt.Errorf("%s has no %s%s, so it is not known whether your files have the changes of the last push%s. "+
+			"The push would make these changes:\n%s%s. If you mean all those changes, add --overwrite instead", p.Directory, pushBaseName, baseSuffix,
+			describeRevision(newest.state.Revisions, newest.state.Last.version()), differenceOfSets(newest.state.Last.Files, p.files),
+			adviseFetching(newest.state.Last.Number))
 	}
 	for _, n := range slices.Concat([]*pushNode{newest}, p.nodes) {
 		last := &n.state.Last
 		// Two pushes that miss each other's nodes give one number to different revisions.
 		isOther := last.Number == origin.Number && last.Files != nil && last.Hash != origin.Hash
 		if last.Number > origin.Number || isOther {
-			return fmt.Errorf("the files in %s are older than those of %s%s. The push would make these changes:\n%s"+
-				"Make your edit in %[1]s on %[2]s, and push from there. Or run rhid-push-files --revision %[5]d here, which gives every node "+
-				"those files, and then edit", p.Directory, n.Node, describeRevision(n.state.Revisions, last.version()),
-				differenceOfSets(last.Files, p.files), last.Number)
+			return fmt.Errorf("the files in %s are older than those of %s%s. The push would make these changes:\n%s%s", p.Directory, n.Node,
+				describeRevision(n.state.Revisions, last.version()), differenceOfSets(last.Files, p.files), adviseFetching(last.Number))
 		}
 	}
 	return nil
+}
+
+// adviseFetching says how to continue from a revision. It names no node, because the newer files may be in anybody's directory.
+func adviseFetching(revision int) string {
+	return fmt.Sprintf("Run rhid-push-files --revision %d here, which gives this directory and every node those files, and keeps your "+
+		"edited ones below the folder replaced. Then repeat your edit", revision)
 }
 
 // origin returns the revision from which the operator's files were derived, if anything shows that.
 func (p *Push) origin() (origin Revision, isKnown bool, _ error) {
 	path := filepath.Join(p.Directory, pushBaseName)
 	b, err := readBase(path)
-	own := p.ownNode()
 	switch {
 	case err != nil:
 		return origin, false, fmt.Errorf("%s%s is damaged; delete it", path, baseSuffix)
 	case b != nil:
 		return b.Latest, true, nil
-	case own != nil && own.state.Copies != nil:
-		return own.state.Last.Revision, true, nil
 	default:
 		origin, isKnown = findRevision(p.newest().state.Revisions, version{Hash: hashOf(p.files)})
 		return origin, isKnown, nil

@@ -62,6 +62,7 @@ func (p *Push) readDirectory() (err error) {
 	if err != nil {
 		return err
 	}
+	p.modes = readModes(p.Directory, p.files)
 	return p.files.checkNames(p.Directory, sitesOf(p.cfg))
 }
 
@@ -132,6 +133,11 @@ func (p *Push) checkLosses() error {
 	}
 	if p.Overwrite {
 		return nil
+	}
+	if p.Revision == 0 {
+		if err := p.checkKeepsColleaguesWork(time.Now()); err != nil {
+			return err
+		}
 	}
 	return p.checkNoEdits()
 }
@@ -206,7 +212,8 @@ func (p *Push) sharesDirectory() bool {
 func (p *Push) changeOf(n *pushNode) *pushChange {
 	return &pushChange{
 		Directory: p.Directory, Sites: sitesOf(p.cfg), Site: n.site, KeepsNoCopies: n.isOwn || !p.sharesDirectory(),
-		Files: p.files, Lists: p.lists(), Force: p.Force, Record: p.records, Limit: time.Duration(len(p.cfg.Nodes)) * pushLimitPerNode,
+		Files: p.files, Modes: p.modes, Lists: p.lists(), Force: p.Force, Record: p.records,
+		Limit: time.Duration(len(p.cfg.Nodes)) * pushLimitPerNode,
 	}
 }
 

@@ -24,6 +24,7 @@ type pushChange struct {
 	KeepsNoCopies bool `json:"is_own,omitempty"`
 
 	Files  fileSet          `json:"files,omitempty"`
+	Modes  fileModes        `json:"modes,omitempty"`
 	Lists  []file           `json:"lists,omitempty"` // the other files of the directory
 	Force  bool             `json:"force,omitempty"`
 	Record []storedRevision `json:"record,omitempty"` // for the history; the last one has Files
@@ -37,7 +38,7 @@ type pushState struct {
 	Revisions []Revision        `json:"revisions,omitempty"` // oldest first
 	Last      storedRevision    `json:"last,omitzero"`       // without files if it is damaged
 	Requested fileSet           `json:"requested,omitempty"` // the files of request.Revision, if the node has them
-	Sessions  int               `json:"sessions,omitempty"`  // of all servers of its HAProxy
+	Sessions  int               `json:"sessions,omitempty"`  // the clients of its HAProxy
 }
 
 // pushResult is what a node's step will do, or has done.
@@ -48,6 +49,7 @@ type pushResult struct {
 	// Obstacle is why the node cannot take the files. The push goes on, because that is not known to be the fault of the files.
 	Obstacle string   `json:"obstacle,omitempty"`
 	Warnings []string `json:"warnings,omitempty"`
+	Excused  []string `json:"excused,omitempty"` // see programs.ServerVerdict
 
 	RetestsSoon bool `json:"retests_soon,omitempty"` // The daemon has begun a round of standby probes.
 }

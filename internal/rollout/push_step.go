@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"time"
 
-	"rhid/checks"
+	"rhid/internal/api/control"
 	"rhid/internal/rollout/programs"
 	"rhid/internal/rollout/pushed"
 )
@@ -38,7 +38,8 @@ func (a *Agent) handlePush(ctx context.Context, r *request) (answer reply, err e
 			_, s.rollBackErr = s.rollBack(context.WithoutCancel(ctx))
 		}
 	case r.Op == opPushServers && isPushing:
-		_, err = running.judgeServers(ctx)
+		answer.PushResult = &pushResult{}
+		err = running.judgeServers(ctx, answer.PushResult)
 	default:
 		err = fmt.Errorf("this version cannot %q now", r.Op)
 	}
@@ -52,7 +53,7 @@ func (a *Agent) pushHistory() history {
 func (a *Agent) readPushState(ctx context.Context, change *pushChange, revision int) (*pushState, error) {
 	s := &pushState{Installed: map[string][]byte{}, Revisions: a.pushHistory().list()}
 	for _, path := range []string{programs.FirewallFile, programs.ProxyFile} {
-		content, _, err := a.disk.read(path)
+		content, err := readPushed(a.disk, path)
 		if err == nil {
 			s.Installed[path] = content
 		} else if !errors.Is(err, fs.ErrNotExist) {
@@ -68,9 +69,7 @@ func (a *Agent) readPushState(ctx context.Context, change *pushChange, revision 
 	if stored, err := a.pushHistory().read(revision); err == nil {
 		s.Requested = stored.Files
 	}
-	for _, server := range programs.Servers(ctx) {
-		s.Sessions += server.Sessions
-	}
+	s.Sessions = programs.CountClients(ctx)
 	return s, nil
 }
 
@@ -97,7 +96,7 @@ type pushStep struct {
 	files    installation
 	firewall programs.Firewall
 	proxy    programs.Proxy
-	servers  []checks.ProxyServer // before the step
+	servers  *programs.ServerWatch // nil before the step
 
 	isInstalled bool
 	rollBackErr error // of a rollback that the step has made by itself
@@ -149,12 +148,12 @@ func (s *pushStep) apply(ctx context.Context) (*pushResult, error) {
 	result := s.plan(ctx)
 	// A proxy that was stopped, or that cannot load the file which it has had all along, is no news about the new files.
 	proxyWasFaulty := !programs.ProxyRuns(ctx) || (!s.replaces(programs.ProxyFile) && !programs.ProxyRunsItsFile(ctx))
-	s.servers = programs.Servers(ctx)
+	s.servers = s.watchServers(ctx)
 	if result.LoadsFirewall {
 		s.firewall.NotePreviousFile(ctx)
 	}
 	for path, content := range s.wanted {
-		if err := s.files.write(file{Path: path, Content: content, isPublic: true}); err != nil {
+		if err := s.files.writeOwn(path, content, s.Modes.of(s.Files.nameInstalledAt(path, s.Site), publicMode)); err != nil {
 			return &pushResult{Obstacle: errors.Join(err, s.files.undo()).Error()}, nil
 		}
 	}
@@ -177,18 +176,31 @@ func (s *pushStep) apply(ctx context.Context) (*pushResult, error) {
 	if !result.loadsAnything() {
 		return result, nil
 	}
-	var err error
-	result.Warnings, err = s.judgeServers(ctx)
+	err := s.judgeServers(ctx, result)
 	result.RetestsSoon = err == nil && s.agent.client(ctx).RetestStandby(ctx) == nil
 	return result, err
 }
 
-func (s *pushStep) judgeServers(ctx context.Context) (warnings []string, _ error) {
-	harm, warnings := programs.JudgeServers(ctx, s.servers)
-	if harm != nil {
-		return nil, errors.New(firstLines(harm))
+func (s *pushStep) watchServers(ctx context.Context) *programs.ServerWatch {
+	var node string
+	if status := s.agent.host.Status; status != nil {
+		node = status.Node
 	}
-	return warnings, nil
+	return programs.WatchServers(ctx, node, s.Site, func(ctx context.Context) []control.Server {
+		all, _ := s.agent.client(ctx).Servers(ctx, nil) //nolint:errcheck // without a daemon there are no witnesses
+		return all.Servers
+	})
+}
+
+// judgeServers returns an error if the step has taken a server down, and adds the other servers that have gone down to the result.
+func (s *pushStep) judgeServers(ctx context.Context, result *pushResult) error {
+	verdict := s.servers.Judge(ctx)
+	if verdict.Harm != nil {
+		return errors.New(firstLines(verdict.Harm))
+	}
+	result.Warnings = append(result.Warnings, verdict.Warnings...)
+	result.Excused = verdict.Excused
+	return nil
 }
 
 func (s *pushStep) timeLimit() time.Duration { return s.Limit }

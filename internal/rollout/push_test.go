@@ -116,7 +116,7 @@ func TestPushLosesNoChange(t *testing.T) {
 		"no edit":                           {pushedNode("a", 2, "2\n"), pushedNode("b", 2, "2\n"), "2\n", "", 2},
 		"another node has missed a push":    {pushedNode("a", 2, "2\n"), pushedNode("b", 1, "1\n"), "2\n", "", 2},
 		"this node has missed a push":       {pushedNode("a", 1, "1\n"), pushedNode("b", 2, "2\n"), "3\n", older, 0},
-		"this node has missed the first":    {pushedNode("a", 0, "1\n"), pushedNode("b", 2, "2\n"), "1\n", older, 0},
+		"this node has missed the first":    {pushedNode("a", 0, "1\n"), pushedNode("b", 2, "2\n"), "1\n", "has no pushed.base", 0},
 		"the current files were copied":     {pushedNode("a", 1, "1\n"), pushedNode("b", 2, "2\n"), "2\n", "", 2},
 		"two pushes have missed each other": {pushedNode("a", 2, "2\n"), pushedNode("b", 2, "x\n"), "2\n", older, 0},
 		"a node was edited":                 {pushedNode("a", 2, "2\n"), edited(pushedNode("b", 2, "2\n")), "3\n", differs, 0},
@@ -127,6 +127,9 @@ func TestPushLosesNoChange(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			c.own.isOwn = true
 			p := Push{Directory: t.TempDir(), files: proxyFiles(c.pushes), nodes: []*pushNode{c.own, c.other}}
+			if last := c.own.state.Last; last.Number > 0 {
+				must(t, savePushBase(p.Directory, last.Revision))
+			}
 			err := p.checkLosses()
 			if c.wantError != "" {
 				wantError(t, err, c.wantError)

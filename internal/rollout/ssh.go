@@ -55,7 +55,16 @@ func (s SSH) command(host string) *exec.Cmd {
 	if info, err := os.Stat(ownProgram); err == nil && s.lendsProgram {
 		remote = []string{fmt.Sprintf(runLentProgram, info.Size())}
 	}
-	return exec.Command(s.Command[0], s.arguments(host, remote...)...)
+	return ignoringInterrupts(exec.Command(s.Command[0], s.arguments(host, remote...)...))
+}
+
+// ignoringInterrupts keeps Ctrl-C from ending a connection, which the rollback then needs. The terminal sends that signal to ssh too,
+// and ssh cannot leave the terminal's process group, because it may have to ask for a password.
+func ignoringInterrupts(cmd *exec.Cmd) *exec.Cmd {
+	if cmd.Err != nil {
+		return cmd
+	}
+	return exec.Command("/bin/sh", append([]string{"-c", `trap "" INT; exec "$0" "$@"`}, cmd.Args...)...)
 }
 
 // sudo returns the words that go before a remote command which needs root.

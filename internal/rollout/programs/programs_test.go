@@ -1,12 +1,10 @@
 package programs
 
 import (
-	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
 
-	"rhid/checks"
 	"rhid/internal/sys/owned"
 )
 
@@ -35,29 +33,4 @@ func FuzzParseTables(f *testing.F) {
 			t.Errorf("an unchanged rule set needs %q", commands)
 		}
 	})
-}
-
-func TestOnlyNewFailuresOfServersAreHarm(t *testing.T) {
-	servers := func(text string) (all []checks.ProxyServer) {
-		for word := range strings.FieldsSeq(text) {
-			parts := strings.Split(word, "/")
-			all = append(all, checks.ProxyServer{Backend: parts[0], Name: parts[1], State: checks.ServerState(parts[2])})
-		}
-		return all
-	}
-	for _, c := range []struct {
-		before, now    string
-		harm, warnings int
-	}{
-		{"atm/1/up atm/2/up", "atm/1/up atm/2/down", 1, 0},
-		{"atm/1/up", "atm/renamed/down", 1, 0},
-		{"atm/1/up atm/2/down", "atm/1/up atm/2/down", 0, 0},
-		{"atm/1/up atm/2/up", "atm/1/up atm/2/maintenance", 0, 0},
-		{"atm/1/down", "atm/2/down", 0, 1},
-		{"atm/1/up", "atm/1/up cards/1/down", 0, 1},
-	} {
-		if harm, warnings := compareServers(servers(c.before), servers(c.now)); len(harm) != c.harm || len(warnings) != c.warnings {
-			t.Errorf("from %s to %s: harm %q, warnings %q", c.before, c.now, harm, warnings)
-		}
-	}
 }
