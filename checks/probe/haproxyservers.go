@@ -9,6 +9,7 @@ import (
 	"iter"
 	"maps"
 	"net/netip"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -37,7 +38,9 @@ func HAProxyServers(ctx context.Context, socket string) ([]checks.ProxyServer, e
 	}
 	s.bounded.byteLimit = haproxyStatsLimit + answerLimit
 	stats, err := readHAProxyProxies(s.in, func(string) bool { return true })
-	if err != nil {
+	if errors.Is(err, os.ErrDeadlineExceeded) {
+		return nil, fmt.Errorf("HAProxy does not answer at %s", socket)
+	} else if err != nil {
 		return nil, fmt.Errorf("%s: %w", socket, err)
 	}
 	addresses, drained := r.readStates(ctx)

@@ -107,9 +107,12 @@ func TestPushUndoesNobodysWork(t *testing.T) {
 	p.lb1.Run("cd /root/two; rhid-push-files rhid.yaml --revision 5; echo '# two' >>haproxy.cfg; rhid-push-files rhid.yaml")
 	p.lb2.Run("grep -q '# one' /etc/haproxy/haproxy.cfg && grep -q '# two' /etc/haproxy/haproxy.cfg")
 
-	// Ctrl-C signals the whole process group. A shell without job control would make its background jobs ignore that.
-	output := p.lb1.Ask(`cd /root/two; echo '# interrupted' >>haproxy.cfg; set -m; rhid-push-files rhid.yaml >log 2>&1 &
-		until ssh lb-2 grep -q interrupted /etc/haproxy/haproxy.cfg || ! kill -0 $!; do :; done; kill -INT -$!; wait; cat log`)
+	// Ctrl-C signals the whole process group. It comes during a slow reload of lb-2, which goes first and is reached by ssh.
+	p.lb2.Run(`mkdir -p /run/systemd/system/haproxy.service.d; cd /run/systemd/system/haproxy.service.d
+		printf '[Service]\nExecReload=/bin/sleep 3\n' >slow.conf; systemctl daemon-reload`)
+	output := p.lb1.Ask(`cd /root/two; echo '# third' >>haproxy.cfg; sed -i -e '/name: lb-1/{h;d}' -e '/name: lb-2/G' rhid.yaml
+		setsid env --default-signal=INT rhid-push-files rhid.yaml >log 2>&1 &
+		until ssh lb-2 grep -q third /etc/haproxy/haproxy.cfg || ! kill -0 $!; do :; done; kill -INT -$!; wait; cat log`)
 	if !strings.Contains(output, "interrupted\nevery node has its previous files") {
 		t.Errorf("after Ctrl-C, the push says:\n%s", output)
 	}
