@@ -138,6 +138,9 @@ func (s *Service) describeSuccessors(successors []*cluster.NodeView) handover.Su
 		out.InOtherArea = out.InOtherArea || s.isInOtherArea(peer.Name)
 		out.LSADueAt = timing.Latest(out.LSADueAt, s.lsaDueAt(peer))
 		out.ReturnedAt = timing.Latest(out.ReturnedAt, returnedAt)
+		if line := s.net.Lines[peer.Site]; peer.Started.After(line.FirstAt) {
+			out.SiteStartedAt = timing.Latest(out.SiteStartedAt, line.ReturnedAt)
+		}
 		out.MayBeRejected = out.MayBeRejected || s.mayBeRejected(peer)
 		out.NeedFillIn = out.NeedFillIn || s.MayFillInFor(peer)
 	}

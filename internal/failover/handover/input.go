@@ -140,6 +140,8 @@ type Successors struct {
 	InOtherArea bool      // a successor is outside this node's OSPF area, so this area's routers prefer this node at any rank
 	LSADueAt    time.Time // until when a router that has just flushed an LSA may delay the successors' LSA
 	ReturnedAt  time.Time // when the routed path or the gossip to a successor last came back
+	// SiteStartedAt is when a successor's site returned from a silence in which that successor restarted, as after a loss of power.
+	SiteStartedAt time.Time
 
 	MayBeRejected bool // a successor's OSPF route has returned so soon that some routers may not accept it yet
 	// This node's LAN is recovering from a loss of its OSPF routes, and some routers may have this node's route but not yet the successor's.

@@ -69,6 +69,7 @@ type node struct {
 	pausedAt               time.Time
 	keepsLSAsUntil         time.Time
 	view                   cluster.View
+	heardDaemons           map[*Host]*node // The daemon that was last heard on each host, by which a restart shows.
 	state                  *cluster.State
 	sessions               []Session // as the engine knows them
 	vips                   map[*VIP]*vipState
@@ -108,6 +109,7 @@ func (e *engines) Start(h *Host) {
 		return
 	}
 	n := &node{Host: h, w: w, cluster: e, model: m, vips: map[*VIP]*vipState{}, view: cluster.View{Self: h.Name, Certainty: cluster.Settling}}
+	n.heardDaemons = map[*Host]*node{}
 	for _, other := range w.Hosts {
 		n.view.Nodes = append(n.view.Nodes, cluster.NodeView{Node: cluster.Node{Name: other.Name, Site: other.Site}, Liveness: cluster.Unknown})
 	}
@@ -611,6 +613,10 @@ func (n *node) updateMembership() {
 		case heard && seen.Liveness != cluster.Alive:
 			seen.Liveness = cluster.Alive
 			seen.Since = n.w.now
+			if known := n.heardDaemons[h]; known != nil && known != peer {
+				seen.Started = n.w.now
+			}
+			n.heardDaemons[h] = peer
 			seen.Synced = true
 			seen.State = peer.state
 		case heard:
