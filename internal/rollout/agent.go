@@ -165,10 +165,8 @@ func (a *Agent) handle(ctx context.Context, r request) (answer reply, err error)
 		answer.Note, err = s.apply(ctx)
 	case r.Op == opKnock && r.Knock != nil:
 		answer.Knocked = r.Knock.try(ctx)
-	case r.Op == opUplinks:
-		answer.Uplinks, err = a.runningNode().Uplinks(ctx)
-	case r.Op == opRehearse && r.Rehearsal != nil:
-		err = a.rehearse(ctx, r.Rehearsal)
+	case r.Op == opUplinks, r.Rehearsal != nil:
+		return a.handleRehearsal(ctx, &r)
 	case r.Push != nil, r.Op == opPushServers:
 		return a.handlePush(ctx, &r)
 	case r.Op == opCommit, r.Op == opRollBack:

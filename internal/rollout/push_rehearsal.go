@@ -87,6 +87,14 @@ func (a *Agent) runningNode() *rehearsal.Node {
 	return n
 }
 
+func (a *Agent) handleRehearsal(ctx context.Context, r *request) (answer reply, err error) {
+	if r.Op == opUplinks {
+		answer.Uplinks, err = a.runningNode().Uplinks(ctx)
+		return answer, err
+	}
+	return answer, a.rehearse(ctx, r.Rehearsal)
+}
+
 func (a *Agent) rehearse(ctx context.Context, r *rehearsalRequest) error {
 	needs, err := a.runningNode().Needs(ctx, r.PeerUplinks)
 	if err != nil {

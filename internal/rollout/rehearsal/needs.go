@@ -155,7 +155,8 @@ func (p path) ospfFlows() []Flow {
 		f.To = group
 		return f
 	}
-	return append(bothWays(exchange), to(exchange, allRouters), to(exchange.reversed(), allRouters), to(exchange.reversed(), designatedRouters))
+	sent := exchange.reversed()
+	return []Flow{exchange, sent, to(exchange, allRouters), to(sent, allRouters), to(sent, designatedRouters)}
 }
 
 // probeFlows returns what comes from another node's uplink, also to the VIPs for which this node is only a standby.
@@ -176,7 +177,8 @@ func (n *Node) probeFlows(uplinks path) (all []Flow) {
 }
 
 func (n *Node) mayServe(service *config.Service) bool {
-	return n.Status == nil || !slices.ContainsFunc(n.Status.Services, func(s control.Service) bool { return s.Name == service.Name && s.Remote })
+	isOnlyReported := func(s control.Service) bool { return s.Name == service.Name && s.Remote }
+	return n.Status == nil || !slices.ContainsFunc(n.Status.Services, isOnlyReported)
 }
 
 func (n *Node) vipFlows(service *config.Service, vip netip.Addr, p path) []Flow {

@@ -18,7 +18,9 @@ import (
 func TestFirewallLines(t *testing.T) {
 	t.Parallel()
 	deb := testfile.Only(t, filepath.Join(hostlab.BuildPackages(t, "package"), "*.deb"))
-	for _, c := range []struct{ name, protocol, deadInterval string }{{"BGP", "BGP", ""}, {"OSPF", "OSPF", "4s"}, {"slow OSPF", "OSPF", "40s"}} {
+	for _, c := range []struct{ name, protocol, deadInterval string }{
+		{"BGP", "BGP", ""}, {"OSPF", "OSPF", "4s"}, {"slow OSPF", "OSPF", "40s"},
+	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
 			d := startFreshHosts(t, c.protocol, deb)
