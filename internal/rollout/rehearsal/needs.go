@@ -63,7 +63,7 @@ func (n *Node) Needs(ctx context.Context, peerUplinks []netip.Addr) ([]Flow, err
 	if err != nil {
 		return nil, fmt.Errorf("listing the daemon's connections: %w", err)
 	}
-	all := slices.Concat(n.peerFlows(), n.routingFlows(sessions), listeners)
+	all := slices.Concat(n.peerFlows(), n.dnsFlows(), n.routingFlows(sessions), listeners)
 	for _, own := range uplinksOf(sessions) {
 		for _, remote := range peerUplinks {
 			if p, found := n.findPath(own, remote); found {
@@ -119,6 +119,27 @@ func (n *Node) peerFlows() (all []Flow) {
 	}
 	localhost := netip.AddrFrom4([4]byte{127, 0, 0, 1})
 	return append(all, path{link: loopback, local: localhost, remote: localhost}.inbound("a health check on this host", TCP, firstFreePort))
+}
+
+// dnsFlows returns the queries to the node's name server. The other nodes stand for the resolvers, which rhid does not know.
+func (n *Node) dnsFlows() (all []Flow) {
+	self := n.self()
+	if n.Config.DNS == nil || !self.Address.IsValid() {
+		return nil
+	}
+	for _, listen := range n.Config.DNS.ListenAddresses(self) {
+		local := listen.Addr()
+		if local.IsUnspecified() {
+			local = self.Address
+		}
+		for i := range n.Config.Nodes {
+			peer := &n.Config.Nodes[i]
+			if p, found := n.findPath(local, peer.Address); found && peer != self && !local.IsLoopback() {
+				all = append(all, p.inbound("DNS steering", UDP, int(listen.Port())), p.inbound("DNS steering", TCP, int(listen.Port())))
+			}
+		}
+	}
+	return all
 }
 
 func (n *Node) routingFlows(sessions []session) (all []Flow) {
@@ -199,6 +220,9 @@ func (n *Node) vipFlows(service *config.Service, vip netip.Addr, p path) []Flow 
 			f.FromPort = 0
 			all = append(all, f)
 		}
+	}
+	for _, port := range service.UDPPorts {
+		all = append(all, p.inbound("a client of "+service.Name, UDP, port))
 	}
 	return all
 }

@@ -1,0 +1,35 @@
+package rehearsal
+
+import (
+	"net/netip"
+	"slices"
+	"testing"
+
+	"rhid/internal/config"
+)
+
+func TestUDPPortsOfAServiceAreNeeded(t *testing.T) {
+	node := Node{Config: &config.Config{}}
+	vip := netip.MustParseAddr("10.255.0.10")
+	flows := node.vipFlows(&config.Service{Name: "radius", UDPPorts: []int{1812}}, vip, path{remote: netip.MustParseAddr("10.2.0.11")})
+	if !slices.ContainsFunc(flows, func(f Flow) bool { return f.Protocol == UDP && f.To == vip && f.ToPort == 1812 && f.IsInbound }) {
+		t.Errorf("got %v", flows)
+	}
+}
+
+// Both nodes have addresses of the loopback device, which every machine can route.
+func TestNameServerIsNeeded(t *testing.T) {
+	node := Node{Name: "a1", Config: &config.Config{
+		DNS: &config.DNS{Listen: []string{"192.0.2.53:5353", "127.0.0.1:53"}},
+		Nodes: []config.Node{
+			{Name: "a1", Address: netip.MustParseAddr("127.0.0.1")}, {Name: "a2", Address: netip.MustParseAddr("127.0.0.2")},
+		},
+	}}
+	var got []string
+	for _, f := range node.dnsFlows() {
+		got = append(got, string(f.Protocol)+" "+netip.AddrPortFrom(f.To, f.ToPort).String())
+	}
+	if want := []string{"UDP 192.0.2.53:5353", "TCP 192.0.2.53:5353"}; !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
