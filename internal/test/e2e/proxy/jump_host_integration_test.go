@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"rhid/internal/api/control"
 	"rhid/internal/test/hostlab"
 	"rhid/internal/test/testfile"
 )
@@ -83,6 +84,9 @@ func TestPushFromJumpHost(t *testing.T) {
 
 	// With only the firewall's file, it is HAProxy that is left alone.
 	p.lb2.Run("systemctl disable --now haproxy")
+	p.lb2.Until("rhid has noticed that, so it is no harm of the push", func() bool {
+		return p.lb2.Status().Services[0].State == control.StateDown
+	})
 	jump.WriteInHome("nftables.conf", "table inet extra\n", 0o644)
 	run("rm haproxy.cfg && rhid-push-files" + login)
 	p.lb2.Run("nft list table inet extra && ! systemctl is-active haproxy && ! systemctl is-enabled haproxy")
