@@ -111,13 +111,15 @@ func (v *clusterView) judgeRefusals(alarms []control.Alarm) control.Finding {
 
 const likelyOldKey = "The likely cause is a key file from before the last rotation, as after a restore from a backup. "
 
+const withoutSSH = ` If the nodes cannot log in to each other, follow "Give a node the current gossip key" in the manual's routine jobs.`
+
 func (v *clusterView) adviseOnOwnKey(f *control.Finding, others []string) {
 	f.Evidence = fmt.Sprintf("no peer accepts this node's gossip key: %s are running, and use another key", list(others))
 	if len(v.live) > 1 {
 		f.Evidence = fmt.Sprintf("most nodes do not accept the gossip key of these: %s are running, and use another key", list(others))
 	}
 	f.Advice = "Act now: this node hears nobody, and may announce VIPs that the others serve. " + likelyOldKey +
-		"Change nothing on the other nodes. Replace the key file here with theirs, and restart rhid here."
+		"Change nothing on the other nodes. Replace the key file here with theirs, and restart rhid here." + withoutSSH
 	f.Correction = fmt.Sprintf(`(key=$(ssh OTHER_NODE cat %[1]s) && echo "$key" >%[1]s) && systemctl restart rhid # fill in OTHER_NODE`,
 		Quote(v.cfg.Cluster.KeyFile))
 }
@@ -126,7 +128,7 @@ func (v *clusterView) adviseOnPeersKey(f *control.Finding) {
 	file := Quote(v.cfg.Cluster.KeyFile)
 	f.Evidence = fmt.Sprintf("it is running, but with another gossip key than %s, so they cannot hear it", list(v.live))
 	f.Advice = likelyOldKey + "The other nodes agree, so change nothing on them. If that host is known to have been restored, " +
-		"give it this node's key file, and restart rhid there. Until then it may announce VIPs that they serve."
+		"give it this node's key file, and restart rhid there. Until then it may announce VIPs that they serve." + withoutSSH
 	f.Correction = fmt.Sprintf("ssh %s %s <%s",
 		Quote(v.node(f.Node).Address), Quote("umask 077 && cat >"+file+" && systemctl restart rhid"), file)
 }

@@ -23,10 +23,9 @@ func (p PushedFiles) Findings() (findings []control.Finding) {
 	for _, node := range nodes {
 		r := report{node: node}
 		if p[node].Revision < p[newest].Revision {
-			finding := r.warn("pushed-files", "rhid-push-files # in the directory with the files",
+			finding := r.warn("pushed-files", "rhid-push-files # where you keep the files; on a jump host, add --sudo",
 				"it lacks revision %d of the files of the firewall and HAProxy, which %s has", p[newest].Revision, newest)
 			finding.Cause = "missed"
-			finding.RunOn = newest
 		}
 		for _, file := range p[node].Edited {
 			r.warn("pushed-files", "rhid-push-files --dry-run # shows the edit; run it in the directory with the files",

@@ -27,9 +27,9 @@ func TestPushedFilesNameTheOddNode(t *testing.T) {
 	}
 	var got []string
 	for _, f := range nodes.Findings() {
-		got = append(got, f.Node+" "+f.Cause+" "+f.RunOn)
+		got = append(got, f.Node+" "+f.Cause)
 	}
-	if diff := cmp.Diff([]string{"edited edited ", "new missed current", "old missed current"}, got); diff != "" {
+	if diff := cmp.Diff([]string{"edited edited", "new missed", "old missed"}, got); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
 	if findings := (PushedFiles{"a": {}, "b": {}}).Findings(); findings != nil {

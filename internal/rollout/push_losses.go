@@ -45,9 +45,9 @@ func (p *Push) checkNotStale() error {
 		return nil
 	case !isKnown:
 		return fmt.Errorf("%s has no %s%s, so it is not known whether your files have the changes of the last push%s. "+
-			"The push would make these changes:\n%s%s. If you mean all those changes, add --overwrite instead", p.Directory, pushBaseName, baseSuffix,
-			describeRevision(newest.state.Revisions, newest.state.Last.version()), differenceOfSets(newest.state.Last.Files, p.files),
-			adviseFetching(newest.state.Last.Number))
+			"The push would make these changes:\n%s%s. If you mean all those changes, add --overwrite instead",
+			p.Directory, pushBaseName, baseSuffix, describeRevision(newest.state.Revisions, newest.state.Last.version()),
+			differenceOfSets(newest.state.Last.Files, p.files), adviseFetching(newest.state.Last.Number))
 	}
 	for _, n := range slices.Concat([]*pushNode{newest}, p.nodes) {
 		last := &n.state.Last

@@ -86,7 +86,9 @@ func (w *ServerWatch) isNewlyDown(s checks.ProxyServer) bool {
 }
 
 // compare judges the servers that are down now, and were not before. They are no harm in a backend that had no server up.
-func (w *ServerWatch) compare(now []checks.ProxyServer, cluster []control.Server, downFor func(checks.ProxyServer) time.Duration) ServerVerdict {
+func (w *ServerWatch) compare(
+	now []checks.ProxyServer, cluster []control.Server, downFor func(checks.ProxyServer) time.Duration,
+) ServerVerdict {
 	var verdict ServerVerdict
 	for _, s := range now {
 		if !w.isNewlyDown(s) {

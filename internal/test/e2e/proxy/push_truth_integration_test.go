@@ -67,7 +67,8 @@ func TestPushIsBlamedOnlyForItsOwnHarm(t *testing.T) {
 		servers.AcceptTCP(posPort)
 	})
 	// The terminals are now in an old worker, which the statistics do not show.
-	if steps := p.lb1.Run("cd /root; rhid-push-files rhid.yaml --force --dry-run"); strings.Index(steps, "lb-2:") > strings.Index(steps, "lb-1:") {
+	steps := p.lb1.Run("cd /root; rhid-push-files rhid.yaml --force --dry-run")
+	if strings.Index(steps, "lb-2:") > strings.Index(steps, "lb-1:") {
 		t.Errorf("the busiest node goes first:\n%s", steps)
 	}
 	p.lb1.Run(`cd /root; cp haproxy.cfg good.cfg; sed -i 's/^listen pos/&\n  option httpchk/' haproxy.cfg`)
