@@ -17,6 +17,8 @@ const (
 	sampleInterval = 50 * time.Millisecond
 	// samplingLimit ends the sampling of a check that is no longer probed. The next probe starts it again.
 	samplingLimit = 10 * time.Second
+	// clientSearchInterval is the time between two searches for a client, each of which may walk the kernel's whole table of sockets.
+	clientSearchInterval = 5 * time.Second
 )
 
 // silenceWatch is the state that a check's probes share with its sampler. A reload of rhid passes it on to the next prober.
@@ -33,9 +35,9 @@ type silenceWatch struct {
 	isSilent   bool      // The latest result had no statistics.
 	isSampling bool
 
-	worker       runningWorker // at the latest sample
-	ranAt        time.Time     // when a sample of this silence last found that it had run
-	waitingSince time.Time     // since when every sample has found waiting clients; zero if the latest found none
+	worker     runningWorker // at the latest sample
+	signs      proxySigns    // what the samples of this silence have shown
+	searchedAt time.Time     // when they last looked for a client
 
 	stalls stallRule
 	view   haproxyView
@@ -79,8 +81,8 @@ func (w *silenceWatch) answered(res checks.Result, worker haproxyWorker, load ha
 	w.isSilent = false
 	w.workers = w.workers.with(worker)
 	w.worker = runningWorker{}
-	w.ranAt = time.Time{}
-	w.waitingSince = time.Time{}
+	w.signs = proxySigns{}
+	w.searchedAt = time.Time{}
 	w.stalls.endStall()
 	w.view.regain(&res, load, now)
 	return w.failIfStalled(res, now)
@@ -88,31 +90,57 @@ func (w *silenceWatch) answered(res checks.Result, worker haproxyWorker, load ha
 
 // unanswered takes the result of a probe that has got no statistics, and returns the check's result.
 func (w *silenceWatch) unanswered(res checks.Result, socket string) checks.Result {
-	w.mu.Lock()
-	ports := w.ports
-	workers := w.workers
-	w.mu.Unlock()
-	signs := proxySigns{socket: socket, pid: workers.findRunning().pid}
-	_, signs.listens = ports.Queue(time.Now())
-	if signs.listens { // Without a listener HAProxy has exited, and no time must be lost.
-		client, found := ports.FindClient()
-		signs.hasClient = found
-		signs.portsAreForeign = client.IsOpen && len(workers) > 0 && !workers.haveUser(client.Owner)
+	// A probe that has timed out has been sampled meanwhile. If it waited for the kernel now, it would count as another failure.
+	if res.Cause != checks.CauseTimeout {
+		w.lookAtPorts()
 	}
-
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	now := time.Now()
 	w.isAsked = false
-	w.isSilent = signs.listens
+	w.isSilent = w.signs.listens
 	if w.isSilent {
 		go w.sampleWhileSilent()
 	} else {
 		w.stalls.endStall()
 	}
-	signs.ranAt = w.ranAt
-	signs.waitingSince = w.waitingSince
+	signs := w.signs
+	signs.socket = socket
+	signs.pid = w.workers.findRunning().pid
 	return w.failIfStalled(w.view.explain(res, signs, now), now)
+}
+
+func (w *silenceWatch) lookAtPorts() {
+	w.mu.Lock()
+	ports := w.ports
+	w.mu.Unlock()
+	_, listens := ports.Queue(time.Now())
+	if listens { // Without a listener HAProxy has exited, and no time must be lost.
+		w.searchForClient(ports)
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.signs.listens = listens
+}
+
+// searchForClient finds out whether the ports have a client, and whose it is, unless that was done recently.
+func (w *silenceWatch) searchForClient(ports checks.ClientPorts) {
+	w.mu.Lock()
+	isDue := time.Since(w.searchedAt) >= clientSearchInterval
+	if isDue {
+		w.searchedAt = time.Now()
+	}
+	w.mu.Unlock()
+	if !isDue {
+		return
+	}
+	client, found := ports.FindClient()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.isAsked || w.isSilent {
+		w.signs.hasClient = found
+		w.signs.portsAreForeign = client.IsOpen && len(w.workers) > 0 && !w.workers.haveUser(client.Owner)
+	}
 }
 
 // failIfStalled turns a result into a failure while the proxy must give way. The caller holds w.mu.
@@ -157,21 +185,26 @@ func (w *silenceWatch) sample(notBefore time.Time) {
 	ports := w.ports
 	workers := w.workers
 	w.mu.Unlock()
-	waiting, _ := ports.Queue(notBefore)
+	waiting, listens := ports.Queue(notBefore)
 	worker := workers.findRunning()
 
 	w.mu.Lock()
 	now := time.Now()
 	gaveWay := w.stalls.givesWay(now)
 	if w.isAsked || w.isSilent {
+		w.signs.listens = listens
 		w.record(waiting, worker, now)
 	}
+	isRunning := w.signs.ranAt.Equal(now)
 	failure := w.failIfStalled(checks.Result{}, now)
 	report := w.report
 	w.mu.Unlock()
 	if failure.Stalled && !gaveWay && report != nil {
 		failure.Start = now
 		report(failure) // It locks the Runner, which may be waiting for w.mu.
+	}
+	if isRunning && listens { // The samples of a stall are never delayed by this.
+		w.searchForClient(ports)
 	}
 }
 
@@ -180,13 +213,13 @@ func (w *silenceWatch) record(waiting int, worker runningWorker, now time.Time) 
 	hasRun := worker.pid == w.worker.pid && worker.cpuTime > w.worker.cpuTime
 	w.worker = worker
 	if hasRun {
-		w.ranAt = now
+		w.signs.ranAt = now
 	}
 	switch {
 	case waiting == 0:
-		w.waitingSince = time.Time{}
-	case w.waitingSince.IsZero():
-		w.waitingSince = now
+		w.signs.waitingSince = time.Time{}
+	case w.signs.waitingSince.IsZero():
+		w.signs.waitingSince = now
 	}
 	w.stalls.observe(proxySample{at: now, waiting: waiting, hasRun: hasRun, isAsked: w.isAsked, isUnreadable: w.view.isLost})
 }
