@@ -57,7 +57,8 @@ and nothing was changed.`,
 			if err != nil {
 				return err
 			}
-			if push.SSH, err = remote.ssh(cmd); err != nil {
+			push.SSH, err = remote.ssh(cmd)
+			if err != nil {
 				return err
 			}
 			push.File = configArgument(args)
@@ -91,7 +92,8 @@ func pushToRunningCluster(cmd *cobra.Command, push *rollout.Push, remote *remote
 			return usagef("%s cannot be read here, and %s has no file nodes; name the configuration, or add --from HOST",
 				defaultConfig, push.Directory)
 		}
-		if remote.from, err = push.SSH.FindRunningNode(nodes); err != nil {
+		remote.from, err = push.SSH.FindRunningNode(nodes)
+		if err != nil {
 			return fmt.Errorf("no node has sent its running configuration; if rhid runs on none, name the configuration's file\n%w", err)
 		}
 	}
@@ -100,7 +102,8 @@ func pushToRunningCluster(cmd *cobra.Command, push *rollout.Push, remote *remote
 		return err
 	}
 	defer os.RemoveAll(dir) //nolint:errcheck // a leftover is harmless: only its owner can read it
-	if push.File, err = remote.fetch(cmd, push.SSH, dir); err != nil {
+	push.File, err = remote.fetch(cmd, push.SSH, dir)
+	if err != nil {
 		return err
 	}
 	return pushFiles(cmd, push, dryRun)
