@@ -137,6 +137,10 @@ func (s *Script) act(verb string, a *action) {
 		if s.recorder != nil {
 			s.recorder.recordReports()
 		}
+	case "outages":
+		if s.recorder != nil {
+			s.recorder.recordJournaledOutages()
+		}
 	case "drain", "freeze", "failback", "forget-paths":
 		a.check(w.Override(Override{Kind: verb, Subject: a.next(), Clear: !a.on}))
 	case "switch":

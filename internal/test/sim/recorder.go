@@ -27,6 +27,7 @@ type recorder struct {
 	began    time.Time // of the directive
 	facts    map[string]string
 	lines    []timelineEntry
+	outages  []string // journaled by the nodes, and not yet recorded
 }
 
 type timelineEntry struct {
@@ -44,6 +45,7 @@ func newRecorder(w *World, services []string) *recorder {
 		r.facts[f.subject] = f.value
 	}
 	w.OnRoute = r.recordRoute
+	w.onJournal = r.noteOutage
 	w.after(resolution/2, r.sample) // timers tend to expire at whole ticks after an action
 	return r
 }
@@ -99,6 +101,21 @@ func (r *recorder) recordReports() {
 			}
 		}
 	}
+}
+
+func (r *recorder) noteOutage(h *Host, event control.Event) {
+	if event.What == control.Outage {
+		length := r.w.Now().Sub(event.Onset).Round(resolution)
+		r.outages = append(r.outages, fmt.Sprintf("%s has journaled an outage of %s for %s", h.Name, event.Service, length))
+	}
+}
+
+// recordJournaledOutages adds the outages that the nodes have journaled since the last call.
+func (r *recorder) recordJournaledOutages() {
+	for _, line := range r.outages {
+		r.add("~~", line)
+	}
+	r.outages = nil
 }
 
 // flush returns the timeline and the outages since the last call.
