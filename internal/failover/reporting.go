@@ -46,11 +46,12 @@ func (e *Engine) trackAlarms(s *service) {
 func (s *service) trackDowntime(network *observed.Network) {
 	facts := downtime.Facts{
 		Service: s.evidence.Facts(), Network: network,
-		ProxyExited:   s.health.Exit != "",
-		LacksServers:  s.health.OnBackups() || s.servers.areLost,
-		DoubtsServers: s.health.ServersFailing(),
-		Disconnected:  s.export.Disconnected(),
-		ServesClients: s.servesClients(),
+		ProxyExited:    s.health.Exit != "",
+		LacksServers:   s.health.OnBackups() || s.servers.areLost,
+		DoubtsServers:  s.health.ServersFailing(),
+		Disconnected:   s.export.Disconnected(),
+		ServesClients:  s.servesClients(),
+		ClientsConnect: s.clients.decision.Proven,
 	}
 	switch {
 	case facts.ProxyExited:

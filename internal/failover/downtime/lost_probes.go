@@ -51,7 +51,7 @@ type probeLoss struct {
 //
 // Without this rule, the report would lack the outages that end before they are confirmed, or would count a filter against probes.
 //
-// Scripts: brief-losses-add-up, brief-losses-of-probes-move-nothing, line-keeps-going-silent.
+// Scripts: brief-losses-add-up, brief-losses-of-probes-move-nothing, line-keeps-going-silent, gateway-fails-over-and-back.
 func (s *Service) trackLoss(v *view.Service, in *Facts, isDue, isShown bool) {
 	if !in.Network.LinkFailedAt.IsZero() {
 		s.linkFailedAt = v.Now
@@ -174,10 +174,18 @@ func (l *probeLoss) compare(v *view.Service, in *Facts) (clientsAreServed, other
 	l.isShared = l.isShared || peers.lostInSite
 	l.isRemote = l.isRemote && in.Network.LinkFailedAt.IsZero()
 	l.lostLink = l.lostLink || (!in.Network.LinkFailedAt.IsZero() && !l.hadRoute)
+	servesOwnClients := in.ServesClients
+	clientsLead := timing.LossConfirm / 2
+	isGatewayLost := lacksGateway(in, l.vip)
+	if isGatewayLost {
+		// A gateway fails far more often than it filters, so quiet clients do not acquit it. Its probes also return later than others.
+		servesOwnClients = in.ClientsConnect
+		clientsLead = timing.LossNoticed
+	}
 	// The clients of an announcer in another site may all be local, unless the probes are lost in that site too.
-	v.TrackSince(&l.clientsServedSince, in.ServesClients || peers.serveThisSite || (peers.serveAnySite && peers.lostElsewhere))
-	v.TrackSince(&l.peerServedSince, peers.reachVIP && !lacksGateway(in, l.vip)) // The answers to a site peer need no gateway.
-	return v.Elapsed(l.clientsServedSince, timing.LossConfirm/2), v.Elapsed(l.peerServedSince, timing.LossConfirm)
+	v.TrackSince(&l.clientsServedSince, servesOwnClients || peers.serveThisSite || (peers.serveAnySite && peers.lostElsewhere))
+	v.TrackSince(&l.peerServedSince, peers.reachVIP && !isGatewayLost) // The answers to a site peer need no gateway.
+	return v.Elapsed(l.clientsServedSince, clientsLead), v.Elapsed(l.peerServedSince, timing.LossConfirm)
 }
 
 // peerReports is what the live peers say about a VIP.

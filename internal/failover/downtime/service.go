@@ -30,7 +30,8 @@ type Facts struct {
 	LacksServers   bool // This node's proxy has marked its last active server down.
 	DoubtsServers  bool // Its last active servers have begun to fail their checks.
 	Disconnected   bool // This node has no BGP session and no OSPF neighbour.
-	ServesClients  bool // This node's clients are served, although probes are lost.
+	ServesClients  bool // This node's clients are served or quiet, although probes are lost.
+	ClientsConnect bool // As before, and new connections prove it.
 }
 
 // Service is the account of one service, with the state of its signs. The zero value has no downtime.
