@@ -46,7 +46,8 @@ VULN = $(GO) tool -modfile=tools/vuln/go.mod govulncheck
 packages_with = $(shell grep -rlE --include='$(2)' --exclude-dir=.git '$(1)' . 2>/dev/null | xargs -r -n1 dirname | sort -u)
 
 # Each part of test-all is a target, and a job of the nightly workflow.
-LAB_PARTS = labs-routing labs-clients labs-package labs-alone-routing labs-alone-clients labs-alone-others labs-week
+LAB_PARTS = labs-routing labs-clients labs-package labs-alone-routing labs-alone-clients labs-alone-others
+LAB_PARTS += labs-week-bgp labs-week-ospf labs-week-others
 PARTS     = unit slow race matrix compat $(LAB_PARTS)
 
 .PHONY: test test-all test-parts test-release unit slow race matrix scorecard seeds mutate smoke core-labs integration $(LAB_PARTS)
@@ -126,7 +127,9 @@ labs-package: ## side by side: the package, and the manual's pages as printed (n
 labs-alone-routing: ## one at a time: tight bounds of BGP, BFD, OSPF, planned moves and failing routers (needs root)
 labs-alone-clients: ## one at a time: tight bounds of failing clients and servers (needs root)
 labs-alone-others: ## one at a time: the other tight bounds, and whatever loads the machine (needs root)
-labs-week: ## a week of the reference deployment (needs root)
+labs-week-bgp: ## a week of the reference deployment with BGP (needs root)
+labs-week-ospf: ## the same week with OSPF (needs root)
+labs-week-others: ## one at a time: that deployment's pushes, firewall and gaps between the sites (needs root)
 labs-release: ## MySQL 8 (RHID_MYSQLD, or through micromamba), signing (needs root)
 $(LAB_PARTS) labs-release: labs-%: build check-root
 	@scripts/install-test-deps.sh

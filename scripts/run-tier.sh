@@ -7,7 +7,8 @@
 #                The three divide the packages, so that none takes too long.
 #   alone-routing, alone-clients, alone-others
 #                *_alone_integration_test.go, one test at a time: tight bounds, and whatever loads the machine
-#   week         *_week_integration_test.go: the reference deployment's week, with nothing beside it
+#   week-bgp, week-ospf, week-others
+#                *_week_integration_test.go, one test at a time: the reference deployment's week, and its other long tests
 #   compat       *_compat_integration_test.go: this tree beside the latest release
 #   release      *_release_integration_test.go: MySQL 8 and the files of `make release`, one test at a time
 #   measure      *_measure_integration_test.go and the files of "alone", one test at a time,
@@ -53,7 +54,16 @@ clients) select_files "$(side_by_side | grep -vE "$routing_packages|$installing_
 alone-routing) select_files "$(of alone | grep -E "$alone_routing_packages")" ;;
 alone-clients) select_files "$(of alone | grep -E "$alone_clients_packages")" ;;
 alone-others) select_files "$(of alone | grep -vE "$alone_routing_packages|$alone_clients_packages")" ;;
-week | compat | release) select_files "$(of "$tier")" ;;
+week-bgp | week-ospf)
+	select_files "$(of week)"
+	protocol=${tier#week-}
+	tests=TestWeek/${protocol^^}
+	;;
+week-others)
+	select_files "$(of week)"
+	tests=$(grep -vx TestWeek <<<"$tests")
+	;;
+compat | release) select_files "$(of "$tier")" ;;
 measure)
 	export RHID_RUNS=${RHID_RUNS:-10}
 	select_files "$(of 'measure|alone')"
@@ -62,7 +72,7 @@ measure)
 esac
 serial=false
 case $tier in
-alone-* | release | measure) serial=true labs=1 ;;
+alone-* | week-* | release | measure) serial=true labs=1 ;;
 esac
 export RHID_LABS=$labs
 mapfile -t pkgs <<<"$pkgs"
