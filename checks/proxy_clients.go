@@ -11,11 +11,11 @@ type ClientFailures struct {
 // ClientFailure says that one backend of a proxy cannot connect its clients to a server.
 type ClientFailure struct {
 	Cause ClientFailureCause
-	// Port is the clients' port, if the backend is known to serve only that one.
-	Port uint16
+	// Ports are the clients' ports, if the backend is known to serve just those.
+	Ports []uint16
 	// OtherPorts are ports that the failure is not about, because they have their own backend, or the proxy's checks connect to them.
 	OtherPorts []uint16
-	// Partial means that other clients of the backend are served.
+	// Partial means that other clients of those ports are served.
 	Partial bool
 	// Servers names the servers, for people.
 	Servers string

@@ -921,7 +921,7 @@ checks:
   haproxy-backend:
     type: haproxy
     # The check reads HAProxy's runtime socket at this path, and then needs no target. The level `user` is enough.
-    socket: /run/haproxy/admin.sock
+    socket: /run/haproxy-rhid.sock
     # Without a `socket`, the check fetches this path from its target. It must give the statistics page as CSV.
     # (default /haproxy?stats;csv)
     path: "/haproxy?stats;csv"
@@ -930,6 +930,11 @@ checks:
     # The check fails while this frontend is disabled. The default is the frontend with the backend's name, and
     # `none` turns the test off.
     frontend: branches
+    # If the service has several backends, list each with a port of its clients, as in `web:443`, and once more for
+    # each further port. The check then passes while any of them has its servers, so that a dead backend
+    # (docs/how-to/load-balancers.md) does not take the others' clients down. By default it reads `backend`, and the
+    # backends that are named after it and a port.
+    backend_ports: ["atm:8583", "web:443"]
     # The check is degraded while a connection or rate limit of HAProxy locks out new clients, so that you learn of
     # a full proxy. A check without a frontend, or with `invert`, does without this. (default true)
     watch_maxconn: true
@@ -989,7 +994,7 @@ checks:
   haproxy-traffic:
     type: haproxy-rate
     # The check reads HAProxy's runtime socket at this path, and then needs no target. The level `user` is enough.
-    socket: /run/haproxy/admin.sock
+    socket: /run/haproxy-rhid.sock
     # Without a `socket`, the check fetches this path from its target. It must give the statistics page as CSV.
     # (default /haproxy?stats;csv)
     path: "/haproxy?stats;csv"

@@ -95,6 +95,7 @@ type haproxyReader struct {
 
 	readsPorts bool // The backends of the further ports are read too; see haproxyports.go.
 	portNames  haproxyPortNames
+	listed     listedBackends
 
 	worker haproxyWorker // the sender of the last answer at the socket
 }
@@ -165,7 +166,7 @@ func (r *haproxyReader) parse(ctx context.Context, s *session, stats io.Reader) 
 		return nil, s.failed
 	}
 	s.bounded.byteLimit = haproxyStatsLimit + answerLimit // allow for the headers
-	b, err := readHAProxyStats(stats, r.Backend, r.frontend)
+	b, err := readHAProxyStats(stats, r.Backend, r.frontend, r.listed.further...)
 	switch {
 	case err != nil && (ctx.Err() != nil || errors.Is(err, os.ErrDeadlineExceeded)): // the socket's deadline may fire before ctx
 		return nil, s.connFailure(err, "connected, but not all of HAProxy's statistics came within "+s.Within())

@@ -87,7 +87,7 @@ func TestHAProxyFindsFailingClients(t *testing.T) {
 		if got.Cause != checks.PortLacksServers || !slices.Equal(got.OtherPorts, []uint16{8004}) {
 			t.Errorf("a dead first port: %+v", got)
 		}
-		if got := await("a dead second port", watch("second"))[0]; got.Cause != checks.PortLacksServers || got.Port != 8006 {
+		if got := await("a dead second port", watch("second"))[0]; got.Cause != checks.PortLacksServers || !slices.Equal(got.Ports, []uint16{8006}) {
 			t.Errorf("a dead second port: %+v", got)
 		}
 

@@ -51,12 +51,13 @@ func (p *haproxyProbe) followClients(ctx context.Context, backends []haproxyPort
 		p.judgeByBestPort(backends)
 	}
 	var list []checks.ClientFailure
-	for _, backend := range backends {
+	for i, backend := range backends {
 		servers := backend.servers
-		if backend.port == 0 {
+		if i == 0 {
 			servers = own.servers
 		}
 		if failure, fails := p.failureOf(ctx, backend, servers, backends[1:]); fails {
+			failure.Partial = failure.Partial || p.sharesPort(backend, backends)
 			list = append(list, failure)
 		}
 	}
@@ -93,10 +94,10 @@ func (p *haproxyProbe) failureOf(ctx context.Context, backend haproxyPortBackend
 		p.readServerDetails(ctx, backend.name, history)
 	}
 	failure.Servers = describeServers(backend.name, names, history.addresses)
-	failure.Port = backend.port
-	if backend.port == 0 {
+	failure.Ports = p.listed.portsOf(backend)
+	if failure.Ports == nil {
 		for _, other := range further {
-			failure.OtherPorts = append(failure.OtherPorts, other.port)
+			failure.OtherPorts = append(failure.OtherPorts, p.listed.portsOf(other)...)
 		}
 		if failure.Cause == checks.ServersFailClients && len(further) == 0 {
 			failure.OtherPorts = history.checkedPorts

@@ -13,6 +13,9 @@ import (
 var haproxyScope = regexp.MustCompile(`[A-Za-z0-9._-]{1,20}$`)
 
 func (r *haproxyReader) readPage(ctx context.Context) (*haproxyBackend, *checks.Failure) {
+	if len(r.listed.further) > 0 { // A scope selects only one name.
+		return r.getPage(ctx, "")
+	}
 	b, failure := r.getPage(ctx, r.Backend)
 	if failure != nil || !r.lacksFrontend(b) {
 		return b, failure

@@ -6,11 +6,13 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"rhid/checks"
 )
 
 // This file covers a service whose further ports each have a backend, as in the file of `rhid init`. Such a backend has the name of the
 // check's backend, a colon and the port, as in atm:8002. The service is healthy while any of its backends is, so that a dead port does not
-// take the others down.
+// take the others down. Backends with other names are listed in backend_ports, and are treated alike.
 
 // haproxyPortsMaxAge is how soon a check that sends its own requests notices a new backend, if it cannot see the reload.
 const haproxyPortsMaxAge = 30 * time.Second
@@ -20,7 +22,65 @@ type haproxyPortBackend struct {
 	*haproxyBackend
 
 	name string
-	port uint16 // 0 for the check's own backend
+	port uint16 // the port in its name; 0 for the check's own backend, and for one that only backend_ports names
+}
+
+// listedBackends has the content of backend_ports.
+type listedBackends struct {
+	ports   map[string][]uint16 // by backend
+	further []string            // the backends that the check would not read otherwise
+	ids     map[string]string   // HAProxy's numeric IDs, once a name has selected another section
+}
+
+func newListedBackends(own string, entries []string) listedBackends {
+	l := listedBackends{ports: map[string][]uint16{}, ids: map[string]string{}}
+	for _, entry := range entries {
+		name, port := cutPort(entry)
+		if l.ports[name] == nil && name != own && !isBackendOfPort(name, own) {
+			l.further = append(l.further, name)
+		}
+		if !slices.Contains(l.ports[name], port) {
+			l.ports[name] = append(l.ports[name], port)
+		}
+	}
+	return l
+}
+
+func (l *listedBackends) rememberIDs(backends []haproxyPortBackend) {
+	clear(l.ids)
+	for _, backend := range backends {
+		l.ids[backend.name] = backend.id
+	}
+}
+
+// portsOf returns the ports of a backend's clients, or nil if they are not known.
+func (l *listedBackends) portsOf(backend haproxyPortBackend) []uint16 {
+	if l.ports[backend.name] == nil && backend.port != 0 {
+		return []uint16{backend.port}
+	}
+	return l.ports[backend.name]
+}
+
+func (o *haproxyOptions) backendPortProblems() (ps checks.Problems) {
+	if o.Server != "" && len(o.BackendPorts) > 0 {
+		ps.Add("backend_ports", "cannot be combined with server, which judges one server of one backend")
+	}
+	for _, entry := range o.BackendPorts {
+		if name, port := cutPort(entry); port == 0 || name == "" || strings.ContainsAny(name, haproxySeparators) {
+			ps.Add("backend_ports", "%q is not the name of a backend and a port of its clients; write it as in web:443", entry)
+		}
+	}
+	return ps
+}
+
+// sharesPort reports whether another backend, which works, gets clients at one of this backend's ports.
+func (p *haproxyProbe) sharesPort(backend haproxyPortBackend, all []haproxyPortBackend) bool {
+	isOwnPort := func(port uint16) bool { return slices.Contains(p.listed.portsOf(backend), port) }
+	return slices.ContainsFunc(all, func(other haproxyPortBackend) bool {
+		history := p.historyOf(other.name)
+		works := !history.isDown && !history.clients.failure.lasts()
+		return works && slices.ContainsFunc(p.listed.portsOf(other), isOwnPort)
+	})
 }
 
 // cutPort splits the name of a port's backend. The port is 0 for any other name.
@@ -119,7 +179,7 @@ func (p *haproxyProbe) judgeByBestPort(backends []haproxyPortBackend) {
 			p.historyOf(backend.name).isDown = !backend.sum.up()
 		}
 	}
-	if best.port != 0 {
+	if best.name != backends[0].name {
 		backends[0].servers = slices.Clone(best.servers)
 		backends[0].unlisted = best.unlisted
 		backends[0].sum.status = best.sum.status

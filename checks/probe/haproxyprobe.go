@@ -18,6 +18,11 @@ type haproxyOptions struct {
 	// test off.
 	Frontend string `yaml:"frontend"`
 
+	// If the service has several backends, list each with a port of its clients, as in `web:443`, and once more for each further port.
+	// The check then passes while any of them has its servers, so that [a dead backend](../how-to/load-balancers.md#several-backends)
+	// does not take the others' clients down. By default it reads `backend`, and the backends that are named after it and a port.
+	BackendPorts []string `yaml:"backend_ports" since:"0.11"`
+
 	// The check is degraded while a connection or rate limit of HAProxy locks out new clients, so that you learn of a full proxy.
 	// A check without a frontend, or with `invert`, does without this.
 	WatchMaxconn bool `yaml:"watch_maxconn" default:"true" former:"false"`
@@ -67,6 +72,7 @@ func (o *haproxyOptions) Problems() checks.Problems {
 	if strings.ContainsAny(o.Frontend, haproxySeparators) {
 		ps.Add("frontend", "%q is not the name of a frontend", o.Frontend)
 	}
+	ps = append(ps, o.backendPortProblems()...)
 	if o.WatchMaxconn && !o.hasFrontend() {
 		ps.Add("watch_maxconn", "needs a frontend; name it with frontend")
 	}
@@ -159,6 +165,7 @@ func (o *haproxyOptions) newProbe(t checks.Target) (*haproxyProbe, error) {
 		r.frontend = o.Backend
 	}
 	r.readsPorts = o.Server == ""
+	r.listed = newListedBackends(o.Backend, o.BackendPorts)
 	p := &haproxyProbe{haproxyReader: r, haproxyOptions: o, histories: map[string]*backendHistory{}}
 	if o.Socket != "" && t.Clients != nil {
 		p.silence = newSilenceWatch(t.Clients)
@@ -237,6 +244,10 @@ func (p *haproxyProbe) evaluate(ctx context.Context) checks.Result {
 	}
 	res := p.judge(ctx, b, row)
 	res.Detail += b.describeUnlisted()
+	if len(b.missing) > 0 && res.OK {
+		res.Degraded = true
+		res.Detail = "HAProxy has no backend " + strings.Join(b.missing, ", ") + ", which backend_ports lists; " + res.Detail
+	}
 	res.Servers = servers
 	res.ClientFailures = failures
 	return res

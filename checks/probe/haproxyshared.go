@@ -105,7 +105,7 @@ func (r *haproxyReader) readShared(ctx context.Context) *haproxyBackend {
 	if reading == nil {
 		return nil
 	}
-	b := reading.stats.backendWithFrontend(r.Backend, r.frontend)
+	b := reading.stats.backendWithFrontend(r.Backend, r.frontend, r.listed.further...)
 	if !b.exists() || r.lacksFrontend(b) {
 		return nil
 	}

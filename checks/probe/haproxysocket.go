@@ -39,6 +39,12 @@ func (r *haproxyReader) readSocket(ctx context.Context) (*haproxyBackend, *check
 			r.backendID = b.id
 		}
 	}
+	if failure == nil && len(b.missing) > 0 {
+		b, failure = r.showStat(ctx, "show stat")
+		if failure == nil {
+			r.listed.rememberIDs(b.ports)
+		}
+	}
 	if failure == nil && r.lacksFrontend(b) {
 		all, failure := r.showStat(ctx, "show stat -1 1 -1")
 		if failure != nil {
@@ -58,6 +64,9 @@ func (r *haproxyReader) statCommand() string {
 	}
 	for _, name := range r.portNames.names {
 		command += ";show stat " + name + " 6 -1" // the backend and its servers
+	}
+	for _, name := range r.listed.further {
+		command += ";show stat " + cmp.Or(r.listed.ids[name], name) + " 6 -1"
 	}
 	return command
 }

@@ -72,6 +72,8 @@ type haproxyBackend struct {
 	frontend haproxyFrontend // zero if the statistics lack it
 
 	ports []haproxyPortBackend // the backends of the service's further ports
+
+	missing []string // the backends of backend_ports that the statistics lack
 }
 
 func (b *haproxyBackend) exists() bool { return b.sum.name != "" }
@@ -173,8 +175,8 @@ type haproxyProxy struct {
 	portBackends []string // the names of the backends of its further ports
 }
 
-// backendWithFrontend returns a copy of a backend, to which it adds a frontend.
-func (s haproxyStats) backendWithFrontend(backend, frontend string) *haproxyBackend {
+// backendWithFrontend returns a copy of a backend, to which it adds a frontend and the service's further backends.
+func (s haproxyStats) backendWithFrontend(backend, frontend string, further ...string) *haproxyBackend {
 	var b haproxyBackend
 	backendRow := 0
 	if proxy := s[backend]; proxy != nil {
@@ -184,6 +186,13 @@ func (s haproxyStats) backendWithFrontend(backend, frontend string) *haproxyBack
 		for _, name := range proxy.portBackends {
 			_, port := cutPort(name)
 			b.ports = append(b.ports, haproxyPortBackend{haproxyBackend: s.backendWithFrontend(name, ""), name: name, port: port})
+		}
+	}
+	for _, name := range further {
+		if other := s.backendWithFrontend(name, ""); other.exists() {
+			b.ports = append(b.ports, haproxyPortBackend{haproxyBackend: other, name: name})
+		} else {
+			b.missing = append(b.missing, name)
 		}
 	}
 	if proxy := s[frontend]; proxy != nil {
@@ -202,10 +211,12 @@ func (s haproxyStats) backendWithFrontend(backend, frontend string) *haproxyBack
 }
 
 // readHAProxyStats reads HAProxy's statistics in CSV and returns one backend and one frontend.
-func readHAProxyStats(in io.Reader, backend, frontend string) (*haproxyBackend, error) {
-	isWanted := func(name string) bool { return name == backend || name == frontend || isBackendOfPort(name, backend) }
+func readHAProxyStats(in io.Reader, backend, frontend string, further ...string) (*haproxyBackend, error) {
+	isWanted := func(name string) bool {
+		return name == backend || name == frontend || isBackendOfPort(name, backend) || slices.Contains(further, name)
+	}
 	stats, err := readHAProxyProxies(in, isWanted)
-	b := stats.backendWithFrontend(backend, frontend)
+	b := stats.backendWithFrontend(backend, frontend, further...)
 	// A backend's total follows its servers, so the limit has then cut off only other proxies.
 	isComplete := b.exists() && (frontend == "" || frontend == backend || b.frontend.status != "")
 	if errors.Is(err, ErrHAProxyStatsLimit) && isComplete {

@@ -27,7 +27,7 @@ func (s *Service) FailuresBehindProxy(announcingSince time.Time) (failures []clu
 				continue
 			}
 			ports := s.portsOf(&f)
-			isOneOfSeveral := len(ports) > 1 && len(ports) < len(s.view.Model.Ports())
+			isOneOfSeveral := f.Ports == nil && len(ports) > 1 && len(ports) < len(s.view.Model.Ports())
 			failures = append(failures, cluster.ProxyFailure{
 				Cause: publishedCause(f.Cause), Ports: ports, Servers: f.Servers,
 				Partial: f.Partial || isOneOfSeveral || slices.ContainsFunc(members, hasWorkingProxy),
@@ -40,8 +40,8 @@ func (s *Service) FailuresBehindProxy(announcingSince time.Time) (failures []clu
 
 // portsOf returns the ports of the service that a failure may be about.
 func (s *Service) portsOf(f *checks.ClientFailure) []uint16 {
-	if f.Port != 0 {
-		return []uint16{f.Port}
+	if f.Ports != nil {
+		return f.Ports
 	}
 	all := s.view.Model.Ports()
 	if rest := slices.DeleteFunc(slices.Clone(all), func(port uint16) bool { return slices.Contains(f.OtherPorts, port) }); len(rest) > 0 {

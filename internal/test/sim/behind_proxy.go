@@ -67,7 +67,7 @@ func (w *World) failBehindProxy(h *Host, fault proxyFault, on bool) {
 	}
 	var failure *checks.ClientFailure
 	if on {
-		failure = &checks.ClientFailure{Cause: checks.PortLacksServers, Port: secondPort, Servers: "srv-" + h.Site}
+		failure = &checks.ClientFailure{Cause: checks.PortLacksServers, Ports: []uint16{secondPort}, Servers: "srv-" + h.Site}
 	}
 	w.after(time.Duration(1+h.index%4)*serverCheckStagger+refusalFallTime, func() {
 		for _, vip := range w.VIPs {
