@@ -43,7 +43,7 @@ func TestLargeExampleStaysShort(t *testing.T) {
 		t.Errorf("%d lines", n)
 	}
 	sockets := map[string]string{
-		"lb-bj-1": "/run/haproxy/admin.sock", "lb-bj-3": "/run/haproxy-new/admin.sock", "lb-sh-2": "/var/lib/haproxy/stats",
+		"lb-bj-1": "/run/haproxy-rhid.sock", "lb-bj-3": "/run/haproxy-new/rhid.sock", "lb-sh-2": "/var/lib/haproxy/rhid.sock",
 	}
 	first := loadAs(t, file, "lb-bj-1").Written
 	for node, socket := range sockets {

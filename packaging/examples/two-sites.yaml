@@ -8,16 +8,16 @@ allow: [10.255.0.0/16]
 
 sites:
   - name: beijing
-    vars: {haproxy: /run/haproxy/admin.sock}
+    vars: {haproxy: /run/haproxy-rhid.sock}
     routers: [{name: tor-bj-1, address: 10.1.0.1, asn: 65000}, {name: tor-bj-2, address: 10.1.0.2, asn: 65000}]
   - name: shanghai
-    vars: {haproxy: /var/lib/haproxy/stats}
+    vars: {haproxy: /var/lib/haproxy/rhid.sock}
     routers: [{name: tor-sh-1, address: 10.2.0.1, asn: 65000}, {name: tor-sh-2, address: 10.2.0.2, asn: 65000}]
 
 nodes:
   - {name: lb-bj-1, site: beijing, address: 10.1.0.11, capacity: 80}
   - {name: lb-bj-2, site: beijing, address: 10.1.0.12, capacity: 80}
-  - {name: lb-bj-3, site: beijing, address: 10.1.0.13, capacity: 80, vars: {haproxy: /run/haproxy-new/admin.sock}}
+  - {name: lb-bj-3, site: beijing, address: 10.1.0.13, capacity: 80, vars: {haproxy: /run/haproxy-new/rhid.sock}}
   - {name: lb-sh-1, site: shanghai, address: 10.2.0.11, capacity: 80}
   - {name: lb-sh-2, site: shanghai, address: 10.2.0.12, capacity: 80}
   - {name: lb-sh-3, site: shanghai, address: 10.2.0.13, capacity: 80}
