@@ -2,6 +2,8 @@ package cli
 
 import (
 	"errors"
+	"fmt"
+	"os"
 	"slices"
 	"strings"
 
@@ -14,7 +16,7 @@ import (
 )
 
 func newImportCmd() *cobra.Command {
-	options := importer.Options{Setup: starter.Setup{AnyAddress: true}}
+	options := importer.Options{Setup: starter.Setup{AnyAddress: true}, LookupEnv: os.LookupEnv}
 	var dir string
 	questions := slices.DeleteFunc(options.Questions(), func(q *starter.Question) bool { return q.Flag == "vip" })
 	cmd := &cobra.Command{
@@ -25,13 +27,18 @@ the nodes comes from their priorities or metrics. Comments at the end list
 each directive that is not translated, with its file, line and the reason.
 No command from the files is run.
 
+With keepalived, also give HAProxy's configuration. Each VIP then gets its ports
+from there, and a check that notices a dead or hung HAProxy and dead servers.
+The lines that HAProxy lacks for that check are printed on standard error, or
+with --dir are printed and written to add-to-haproxy.cfg.
+
 The flags supply what the files do not say, with the nodes in the order of the
 files. A value that is still missing, or a difference that can change which node
 serves, is written as TODO, and rhid config check names it. So is a service
 without ports, or whose checks cannot change the active node. The exit status is
 2, and nothing is printed, when a file cannot be read or is of another format.`,
 		Example: "  rhid import keepalived lb-1.conf lb-2.conf \\\n    --node lb-1=10.1.0.11 --node lb-2=10.1.0.12 \\\n" +
-			"    --router 10.1.0.1 --router-asn 65000 --asn 65010 --port 443 > rhid.yaml",
+			"    --router 10.1.0.1 --router-asn 65000 --asn 65010 \\\n    --haproxy-config haproxy.cfg --dir new",
 		Args: cobra.MinimumNArgs(2),
 		ValidArgsFunction: func(_ *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
 			if len(args) == 0 {
@@ -50,11 +57,14 @@ without ports, or whose checks cannot change the active node. The exit status is
 			if n := len(options.ConfigIDs); n > 0 && (format != importer.Keepalived || n != len(args)-1) {
 				return usagef("--config-id is for keepalived, and needs one name for each file")
 			}
-			text, err := importer.Import(format, args[1:], options)
+			if len(options.HAProxyFiles) > 0 && format != importer.Keepalived {
+				return usagef("--haproxy-config is only for keepalived; leave it out")
+			}
+			result, err := importer.Import(format, args[1:], options)
 			if err != nil {
 				return &exitError{exitUsage, err}
 			}
-			return writeImport(cmd, &options.Setup, text, dir)
+			return writeImport(cmd, &options.Setup, result, dir)
 		},
 	}
 	addSetupFlags(cmd, &options.Setup, questions)
@@ -63,6 +73,8 @@ without ports, or whose checks cannot change the active node. The exit status is
 	f.Lookup("router").Usage = "`ADDRESS` of a BGP router of all nodes; may be repeated"
 	f.Lookup("port").Usage = "TCP `port` that clients use, where the files name none"
 	f.StringSliceVar(&options.ConfigIDs, "config-id", nil, "the `name` that keepalived gets with -i, in the order of the files")
+	f.StringArrayVar(&options.HAProxyFiles, "haproxy-config", nil,
+		"HAProxy's configuration `file` or directory: once for all nodes, or once for each FILE")
 	f.StringVar(&dir, "dir", "", "write rhid.yaml, new keys and the routers' configurations into this `directory`, as rhid init does")
 	return cmd
 }
@@ -81,19 +93,39 @@ func parseImportFlags(setup *starter.Setup, questions []*starter.Question) error
 	return nil
 }
 
-func writeImport(cmd *cobra.Command, setup *starter.Setup, text []byte, dir string) error {
+func writeImport(cmd *cobra.Command, setup *starter.Setup, result importer.Result, dir string) error {
 	name := "output"
 	if dir != "" {
 		name = starter.ConfigName
 	}
-	cfg, err := config.Parse(name, text, nil)
+	cfg, err := config.Parse(name, result.Config, nil)
 	if errs, invalid := errors.AsType[config.Errors](err); invalid {
 		cfg = nil
 		defer cmd.PrintErrf("rhid: the configuration needs editing before use:\n%v\n", errs)
 	}
+	p := newPage(cmd)
 	if dir == "" {
-		_, err = cmd.OutOrStdout().Write(text)
-		return err
+		_, err = p.Write(result.Config)
+		p.Writer = cmd.ErrOrStderr()
+	} else {
+		err = writeFiles(p, dir, func() ([]starter.File, error) {
+			files, err := setup.FilesWith(string(result.Config), cfg)
+			return append(files, result.HAProxyAdditions...), err
+		})
 	}
-	return writeFiles(newPage(cmd), dir, func() ([]starter.File, error) { return setup.FilesWith(string(text), cfg) })
+	if err == nil {
+		printImportAdvice(p, result)
+	}
+	return err
+}
+
+func printImportAdvice(p page, result importer.Result) {
+	for _, file := range result.HAProxyAdditions {
+		fmt.Fprintln(p)
+		p.say("HAProxy lacks the following; %s, and reload HAProxy:", file.Purpose)
+		fmt.Fprint(p, file.Content)
+	}
+	if len(result.Warnings) > 0 {
+		p.say("warning: %s", strings.Join(result.Warnings, " "))
+	}
 }

@@ -28,6 +28,8 @@ type check struct {
 	patient *timing
 	// isImplicit is set if the original has no such check, and the import has added it because a service needs a check.
 	isImplicit bool
+	// script is the command of a keepalived script, followed by the text of its file if that is at hand.
+	script string
 	// mayStopKeepalived says that the check runs a script, which could do more than report its result.
 	mayStopKeepalived bool
 }

@@ -7,7 +7,7 @@ import (
 
 func TestChecksThatCannotMoveAServiceGetATodo(t *testing.T) {
 	const scripts = "vrrp_script own {\nscript /opt/none/check\n}\nvrrp_script other {\nscript /opt/none/other\n}\n" +
-		"vrrp_script proxy {\nscript \"killall -0 haproxy\"\n}\n"
+		"vrrp_script proxy {\nscript \"killall -0 nginx\"\n}\n"
 	for _, tt := range []struct{ name, settings, want string }{
 		{"nothing is tracked", "", "none tests the application"},
 		{"only the instance's interface", "interface eth0", "none tests the application"},
@@ -62,8 +62,8 @@ func TestScriptThatStopsKeepalivedGetsATodo(t *testing.T) {
 			writeFile(t, "check.sh", "#!/bin/sh\n"+text+"\n")
 			writeFile(t, "a.conf", tracked(`script "`+command+`"`, ""))
 			out, err := Import(Keepalived, []string{"a.conf"}, pair())
-			if err != nil || strings.Contains(todoKey.FindString(string(out)), "by stopping keepalived") != want {
-				t.Errorf("%s with %q: want a TODO: %t; got %v\n%s", command, text, want, err, out)
+			if err != nil || strings.Contains(todoKey.FindString(string(out.Config)), "by stopping keepalived") != want {
+				t.Errorf("%s with %q: want a TODO: %t; got %v\n%s", command, text, want, err, out.Config)
 			}
 		}
 	}

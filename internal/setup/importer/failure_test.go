@@ -10,15 +10,15 @@ import (
 func TestImportKeepsOnlyWhatTheOriginalStates(t *testing.T) {
 	const (
 		script    = "script /usr/local/bin/check\n"
-		pidof     = "script \"pidof haproxy\"\n"
-		exabgp    = "--ip 10.255.0.10 --cmd 'pidof haproxy' "
-		anycast   = "[web]\nip_prefix = 10.255.0.10/32\ncheck_cmd = pidof haproxy\n"
+		pidof     = "script \"pidof nginx\"\n"
+		exabgp    = "--ip 10.255.0.10 --cmd 'pidof nginx' "
+		anycast   = "[web]\nip_prefix = 10.255.0.10/32\ncheck_cmd = pidof nginx\n"
 		withdraws = "all_down: withdraw"
 		announces = "all_down: announce"
 		waits     = "watch_exit: false"
 	)
 	trackedProcess := func(settings string) string {
-		return vrrp("track_process { p }") + "vrrp_track_process p {\nprocess haproxy\n" + settings + "\n}\n"
+		return vrrp("track_process { p }") + "vrrp_track_process p {\nprocess nginx\n" + settings + "\n}\n"
 	}
 	policyKey := regexp.MustCompile(`(all_down|watch_\w+|warning_is|standby_probes|confirm_removals|track_gateways): \w+`)
 	for name, tt := range map[string]struct {

@@ -34,13 +34,13 @@ func fuzzFormat(f *testing.F, format string, seeds ...string) {
 		if err != nil {
 			return
 		}
-		doc, err := strict.Read("output", out)
+		doc, err := strict.Read("output", out.Config)
 		if err != nil {
-			t.Fatalf("%v\n%s", err, out)
+			t.Fatalf("%v\n%s", err, out.Config)
 		}
 		keys := slices.DeleteFunc(doc.Root.Keys(), func(key string) bool { return key == "TODO" || key == "allow" || key == "notify" })
 		if !slices.Equal(keys, []string{"cluster", "bgp", "sites", "nodes", "checks", "services"}) || doc.Root.Dups != nil {
-			t.Fatalf("keys %v\n%s", keys, out)
+			t.Fatalf("keys %v\n%s", keys, out.Config)
 		}
 	})
 }

@@ -1,5 +1,6 @@
 // Package importer translates the configuration files of keepalived, ExaBGP and
-// anycast_healthchecker into an rhid configuration. It never runs a command from them.
+// anycast_healthchecker into an rhid configuration. With keepalived it also reads HAProxy's.
+// It never runs a command from them.
 //
 // Each format parses a node's files into directives and translates those into a host.
 // A directive that the translation does not mark as used is listed in the output. A difference
@@ -32,47 +33,71 @@ type Options struct {
 	starter.Setup
 
 	ConfigIDs []string // keepalived's -i of each node, if that is not its host name
+
+	// HAProxyFiles has HAProxy's configuration for an import from keepalived: one for all nodes, or one for each file.
+	HAProxyFiles []string
+	// LookupEnv supplies the environment variables that HAProxy's files use and do not set. It may be nil.
+	LookupEnv func(name string) (string, bool)
+}
+
+// Result is what an import produces.
+type Result struct {
+	Config []byte
+	// HAProxyAdditions has the lines that HAProxy's configuration lacks.
+	HAProxyAdditions []starter.File
+	// Warnings say which faults rhid will not notice with this configuration, in one sentence each.
+	Warnings []string
 }
 
 // Import returns the configuration for files, each of which belongs to one node.
 // An error about a file's content starts with its name and line.
-func Import(format string, files []string, o Options) ([]byte, error) {
+func Import(format string, files []string, o Options) (Result, error) {
 	readers := map[string]func(*source, *host) error{Keepalived: readKeepalived, ExaBGP: readExaBGP, Anycast: readAnycast}
 	read, known := readers[format]
 	switch {
 	case !known:
-		return nil, fmt.Errorf("%q is not one of %s", format, strings.Join(Formats(), ", "))
+		return Result{}, fmt.Errorf("%q is not one of %s", format, strings.Join(Formats(), ", "))
 	case len(files) == 0:
-		return nil, fmt.Errorf("no %s file is given", format)
+		return Result{}, fmt.Errorf("no %s file is given", format)
 	case len(o.Nodes) > 0 && len(o.Nodes) < len(files):
-		return nil, fmt.Errorf("there are %d files but only %d --node; give one for each file, in the same order", len(files), len(o.Nodes))
+		return Result{}, fmt.Errorf("there are %d files but only %d --node; give one for each file, in the same order", len(files), len(o.Nodes))
 	}
 	c := &cluster{
 		format: format, options: o, checkNames: names{}, notifierNames: names{}, variableNames: names{},
 		checkByText: map[string]string{}, variableByText: map[string]string{},
 	}
 	for i, file := range files {
-		s := &source{format: format, main: file}
-		h := &host{source: s, announced: map[netip.Prefix]bool{}}
+		h := &host{source: &source{format: format, main: file}, announced: map[netip.Prefix]bool{}}
 		if i < len(o.Nodes) {
 			h.name = o.Nodes[i].Name
+			h.givenAddress = o.Nodes[i].Address
 			h.configID, _, _ = strings.Cut(h.name, ".")
 		}
 		if i < len(o.ConfigIDs) {
 			h.configID = o.ConfigIDs[i]
 		}
-		if err := cmp.Or(read(s, h), s.err); err != nil {
-			return nil, err
-		}
 		c.hosts = append(c.hosts, h)
 	}
+	if err := c.readProxyFiles(); err != nil {
+		return Result{}, err
+	}
+	for _, h := range c.hosts {
+		if err := cmp.Or(read(h.source, h), h.source.err); err != nil {
+			return Result{}, err
+		}
+		if h.proxy != nil && h.proxy.source.err != nil {
+			return Result{}, h.proxy.source.err
+		}
+	}
 	if err := c.identifyHosts(); err != nil {
-		return nil, err
+		return Result{}, err
 	}
 	c.findUnusedConditions()
 	c.mergeServices()
 	c.completeRouters()
-	return c.write(), nil
+	result := Result{HAProxyAdditions: c.proxyAdditions(), Warnings: c.unnoticedFaults()}
+	result.Config = c.write(result.Warnings)
+	return result, nil
 }
 
 // cluster is the result for all nodes.
@@ -80,6 +105,7 @@ type cluster struct {
 	format   string
 	options  Options
 	hosts    []*host
+	proxies  []*haproxyFile // one for all hosts, or one for each
 	services []*service
 	checks   []*check
 	notify   []*notifier
@@ -102,6 +128,9 @@ type host struct {
 	nextHops   []nextHop             // of ExaBGP's routes
 	announced  map[netip.Prefix]bool // the VIPs of its instances
 	vars       fields
+
+	proxy        *haproxyFile // nil without --haproxy-config
+	givenAddress netip.Addr   // by --node
 
 	configID   string                // what keepalived compares with @NAME
 	conditions map[string]*directive // the first line with each @NAME
@@ -140,6 +169,10 @@ type instance struct {
 	withdraws bool
 
 	communities []string
+
+	proxy    *proxyCheck // nil unless HAProxy's configuration has a backend for the VIPs
+	part     int         // counts the instances into which one of keepalived is divided
+	usesIPVS bool
 }
 
 // route has the attributes by which a router chooses between the nodes.

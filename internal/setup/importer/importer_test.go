@@ -55,7 +55,7 @@ func importTexts(t *testing.T, format string, o Options, texts ...string) (strin
 		writeFile(t, files[i], text)
 	}
 	out, err := Import(format, files, o)
-	return string(out), err
+	return string(out.Config), err
 }
 
 // load returns the configuration as a node reads it.
@@ -123,10 +123,11 @@ func TestSamples(t *testing.T) {
 		{Anycast, []string{"anycast/anycast-healthchecker.conf", "anycast"}, dualStack},
 	} {
 		t.Run(tt.format, func(t *testing.T) {
-			got, err := Import(tt.format, tt.files, tt.o)
+			result, err := Import(tt.format, tt.files, tt.o)
 			if err != nil {
 				t.Fatal(err)
 			}
+			got := result.Config
 			if *update {
 				writeFile(t, tt.format+".yaml", string(got))
 			}
@@ -262,7 +263,7 @@ func TestTextStaysText(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	got := fmt.Sprintf("%q", load(t, string(out), "lb-1").Checks["s"].Options)
+	got := fmt.Sprintf("%q", load(t, string(out.Config), "lb-1").Checks["s"].Options)
 	if want := fmt.Sprintf("%q", argv); !strings.Contains(got, want) {
 		t.Errorf("got %s, want %s", got, want)
 	}
@@ -308,7 +309,7 @@ func BenchmarkImport(b *testing.B) {
 					began := time.Now()
 					out, err := Import(format, files, pair())
 					if err == nil {
-						_, err = config.Parse("rhid.yaml", out, nil)
+						_, err = config.Parse("rhid.yaml", out.Config, nil)
 					}
 					if took[n] += time.Since(began); err != nil {
 						b.Fatal(err)

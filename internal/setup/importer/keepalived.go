@@ -135,6 +135,22 @@ func (k keepalived) instance(owner *directive, members ...*directive) {
 		}
 		return
 	}
+	groups := k.host.proxy.groupVIPs(in.vips)
+	for i, group := range groups {
+		part := &instance{at: owner, host: k.host, name: in.name, vips: group.vips, part: i}
+		if i > 0 {
+			owner.notef("becomes several services, because HAProxy has different ports at its VIPs; the first has the notify scripts")
+			part.name += "-" + group.vips[0].Addr().String()
+		}
+		part.useProxy(group.routes)
+		k.settings(part, members, blocks)
+		k.host.instances = append(k.host.instances, part)
+	}
+}
+
+// settings translates the election and the checks. The blocks are the members, after their sync group if they have one.
+func (k keepalived) settings(in *instance, members, blocks []*directive) {
+	owner := in.at
 	in.election(members[0], members[0].take("strict_mode").boolean(k.strict))
 	for _, d := range members[1:] {
 		if d.take("priority").number(100, 1, ownerPriority) != in.priority {
@@ -149,7 +165,9 @@ func (k keepalived) instance(owner *directive, members ...*directive) {
 	for _, d := range blocks {
 		t.inGroup = d != owner && !groupWeights
 		t.block(d)
-		in.notifications(d)
+		if in.part == 0 {
+			in.notifications(d)
+		}
 		for _, routes := range d.all("virtual_routes", "virtual_rules") {
 			routes.todof("rhid does not move routes or rules with a VIP; make them permanent on every node")
 		}
@@ -158,7 +176,12 @@ func (k keepalived) instance(owner *directive, members ...*directive) {
 	if len(in.checks) == 0 {
 		in.addDefaultCheck(members[0])
 	}
-	k.host.instances = append(k.host.instances, in)
+	if in.proxy != nil && in.failback.get("delay") == "0s" { // The default waits until the node has proved stable.
+		in.failback = nil
+	}
+	if in.proxy != nil && in.proxy.isShared {
+		in.noteMissingKeepalives()
+	}
 }
 
 func (k keepalived) addresses(in *instance, d *directive) {
@@ -244,6 +267,10 @@ func (in *instance) notifications(d *directive) {
 		}
 		argv := keepalivedCommand(script)
 		findHiddenPath(script, shellwords.Join(argv))
+		if startsHAProxy.MatchString(readScript(script, argv)) {
+			script.todof("starts or stops HAProxy, but a standby takes over only while its HAProxy runs; " +
+				"enable HAProxy on every node, and take that out of the script")
+		}
 		if state != "" { // rhid passes the state as the third argument
 			argv = []string{"sh", "-c", `[ "$3" = ` + strings.ToUpper(state) + ` ] || exit 0; exec ` + shellwords.Join(argv), "sh"}
 		}

@@ -22,6 +22,7 @@ func (k keepalived) virtualServers(in *instance) {
 	for _, vip := range in.vips {
 		for _, vs := range k.servers[vip.Addr()] {
 			vs.use().notef("rhid does not configure IPVS: keep this block in keepalived, or use another load balancer")
+			in.usesIPVS = true
 			port := 0
 			if vs.arg(2) != "" {
 				port = vs.numberAt(2, 0, 65535)
@@ -88,7 +89,7 @@ func (k keepalived) instanceWithoutVRRP(at *directive, address netip.Addr) *inst
 	if !address.IsValid() || len(k.host.instances) == maxInstances {
 		return nil
 	}
-	in := &instance{at: at, host: k.host, name: "vip-" + address.String(), priority: 100}
+	in := &instance{at: at, host: k.host, name: "vip-" + address.String(), priority: 100, usesIPVS: true}
 	in.addVIP(at, netip.PrefixFrom(address, address.BitLen()))
 	if len(in.vips) == 0 {
 		return nil

@@ -108,8 +108,9 @@ func TestIncludesAreFoundBesideACopiedFile(t *testing.T) {
 		writeFile(t, filepath.Join(dir, "priority"), "priority "+priority)
 	}
 	out, err := Import(Keepalived, files, pair())
-	if err != nil || !strings.Contains(string(out), "order: [lb-2, lb-1]") || !strings.Contains(string(out), ":2: include: no file matches") {
-		t.Errorf("%v\n%s", err, out)
+	text := string(out.Config)
+	if err != nil || !strings.Contains(text, "order: [lb-2, lb-1]") || !strings.Contains(text, ":2: include: no file matches") {
+		t.Errorf("%v\n%s", err, text)
 	}
 }
 

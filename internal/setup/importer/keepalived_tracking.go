@@ -56,10 +56,24 @@ func (t tracker) add(item, def *directive, translate func(alone bool) *check) {
 		return
 	}
 	t.seen[key] = true
+	before := *t.in
+	todos := t.host.source.todos
 	c := translate(weight != 0 || reverse)
-	if reverse {
+	switch {
+	case reverse:
 		c.fields.set("invert", "true")
 		weight = -weight
+	case t.in.isCoveredByProxyCheck(c):
+		*t.in = before // The check is not used, so it needs no VIP on a standby, and no TODO.
+		t.host.source.todos = todos
+		t.in.priority += max(0, weight)
+		def.skip("the haproxy check replaces it; if it tests more than HAProxy, add a check for that")
+		return
+	case weight != 0 && c.watchesHAProxy(): // A penalty would wait for the check's next run.
+		item.notef("its weight is dropped, so that the service moves as soon as HAProxy exits")
+		t.in.priority += max(0, weight)
+		t.in.checks = append(t.in.checks, c)
+		return
 	}
 	if weight == 0 {
 		t.in.checks = append(t.in.checks, c)
@@ -102,7 +116,12 @@ func (t tracker) script(def *directive, alone bool) *check {
 		script.notef("keepalived ignores the words after an unquoted program, and so does rhid")
 	}
 	argv := keepalivedCommand(script)
-	c := t.in.directCheck(script, def.arg(1), argv)
+	text := readScript(script, argv)
+	c := haproxyProcessCheck(script, def.arg(1), text)
+	if c == nil {
+		c = t.in.directCheck(script, def.arg(1), argv)
+	}
+	c.script = text
 	c.inspectScript(argv)
 	def.take("init_fail") // rhid's checks always start as not up
 	interval := cmp.Or(def.take("interval").seconds(0), time.Second)

@@ -38,6 +38,7 @@ func (c *cluster) mergeServices() {
 	taken := names{}
 	for _, s := range c.services {
 		s.name = taken.add(s.instances[0].name)
+		s.alignProxyChecks()
 		c.mergeChecks(s)
 		c.mergeNotifiers(s)
 		s.noteDifferences()
@@ -110,7 +111,7 @@ func (c *cluster) coalesce() {
 	for _, s := range c.services {
 		key := s.metric.get("step") + s.preferences.String()
 		for _, in := range s.instances {
-			key += fmt.Sprintf(" %p", in.at)
+			key += fmt.Sprintf(" %p %d", in.at, in.part)
 		}
 		if byOrder[key] == nil {
 			byOrder[key] = s
@@ -128,9 +129,11 @@ func (c *cluster) coalesce() {
 	c.services = out
 }
 
+// probedPorts is how many ports a service may list.
+const probedPorts = 8
+
 // choosePorts takes the ports from the files, or else from --port.
 func (c *cluster) choosePorts(s *service) {
-	const mostPorts = 8
 	first := s.instances[0]
 	s.ports = prose.Strings(first.ports)
 	if len(s.ports) == 0 {
@@ -140,9 +143,9 @@ func (c *cluster) choosePorts(s *service) {
 		first.at.todof("service %s has no ports, so rhid cannot notice that clients fail to connect; "+
 			"give it ports (--port), or udp_ports if it has only those", s.name)
 	}
-	if len(s.ports) > mostPorts {
-		first.at.notef("only the first %d ports are probed", mostPorts)
-		s.ports = s.ports[:mostPorts]
+	if len(s.ports) > probedPorts {
+		first.at.notef("only the first %d ports are probed", probedPorts)
+		s.ports = s.ports[:probedPorts]
 	}
 }
 

@@ -44,8 +44,9 @@ func (c *check) schedule(original timing) {
 
 // tolerateMissingProcess makes a process check wait for its failures to add up, if the files ask for more than one.
 // rhid would otherwise fail over as soon as the process exits, also in a restart that the original was told to sit out.
+// HAProxy is the exception, because its clients have lost their connections by then.
 func (c *check) tolerateMissingProcess(statedFall int) {
-	if statedFall > 1 && c.fields.get("type") == "process" {
+	if statedFall > 1 && c.fields.get("type") == "process" && !c.watchesHAProxy() {
 		c.fields.set("watch_exit", "false")
 	}
 }

@@ -45,6 +45,8 @@ var (
 	conflictMarker = regexp.MustCompile(`^(<{7}|>{7}|\|{7})( |$)|^={7}$`)
 	// Jinja, ERB and Go templates. A quoted {{.Field}} is left alone: docker inspect takes one.
 	templateMarker = regexp.MustCompile(`\{\{\s*[^\s.]|^[^"']*\{\{|\{%|<%`)
+	// HAProxy's log formats have braces and percent signs of their own, as in {%hr} and {%[src]}.
+	haproxyTemplateMarker = regexp.MustCompile(`\{\{\s*[\w.]|\{%-?\s|<%[=\s-]`)
 )
 
 // lines reads a file. It refuses a file that the original program could not have used, such as an unrendered template.
@@ -63,6 +65,10 @@ func (s *source) lines(path string) ([]line, error) {
 	if data, err = textfile.Decode(data); err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
+	marker := templateMarker
+	if s.format == haproxyFormat {
+		marker = haproxyTemplateMarker
+	}
 	var out []line
 	for i, text := range strings.Split(strings.NewReplacer("\r\n", "\n", "\r", "\n", "\x1a", "").Replace(string(data)), "\n") {
 		at := place{path, i + 1}
@@ -73,7 +79,7 @@ func (s *source) lines(path string) ([]line, error) {
 			return nil, at.errorf("a terminal's colour codes; import the file itself, and not a copy of the screen")
 		case conflictMarker.MatchString(code):
 			return nil, at.errorf("a merge conflict marker; resolve the conflict first")
-		case templateMarker.MatchString(code):
+		case marker.MatchString(code):
 			return nil, at.errorf("an unrendered template; import the file that is installed on the node")
 		}
 		out = append(out, line{at, text})

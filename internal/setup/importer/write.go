@@ -27,13 +27,19 @@ func (w *writer) block(indent string, fs fields) {
 	}
 }
 
-func (c *cluster) write() []byte {
+func (c *cluster) write(warnings []string) []byte {
 	w := new(writer)
 	w.commentf("Imported from %s. Use the same file on every node, and read the notes at its end.", c.format)
 	for i, h := range c.hosts {
 		if h.source != nil {
 			w.commentf("Node %d: %s", i+1, strings.Join(h.source.files, ", "))
 		}
+	}
+	for _, proxy := range c.proxies {
+		w.commentf("HAProxy: %s", strings.Join(proxy.source.files, ", "))
+	}
+	for _, warning := range warnings {
+		w.commentf("%s", warning)
 	}
 	c.writeTodos(w)
 	w.linef("\n# rhid rollout installs the keys from the files beside this one; rhid import --dir creates them.")
@@ -68,11 +74,17 @@ func (c *cluster) write() []byte {
 
 func (c *cluster) writeTodos(w *writer) {
 	seen := map[string]bool{}
+	var sources []*source
 	for _, h := range c.hosts {
-		if h.source == nil {
-			continue
+		if h.source != nil {
+			sources = append(sources, h.source)
 		}
-		for _, text := range h.source.todos {
+	}
+	for _, proxy := range c.proxies {
+		sources = append(sources, proxy.source)
+	}
+	for _, s := range sources {
+		for _, text := range s.todos {
 			if len(seen) == 0 {
 				w.linef("\n# These points can change which node serves, or leave a failure unnoticed.")
 				w.linef("# The file is invalid until you have deleted this key.\nTODO:")
@@ -196,9 +208,6 @@ func (c *cluster) writeService(w *writer, s *service) {
 	if len(s.vips) == 0 {
 		vips.values = []string{todo(first.noVIPs)}
 	}
-	if c.format == Keepalived {
-		w.linef("    # rhid does not answer ARP: clients in a VIP's own subnet cannot reach it.")
-	}
 	w.linef("    %s", vips)
 	if slices.ContainsFunc(s.vips, func(p netip.Prefix) bool { return p.Bits() < 24 || (p.Addr().Is6() && p.Bits() < 48) }) {
 		w.linef("    short_prefixes: true")
@@ -217,8 +226,12 @@ func (c *cluster) writeService(w *writer, s *service) {
 	switch {
 	case first.down != nil:
 		w.linef("    all_down: announce  # there is a route even if the check fails on every node")
-	case first.withdraws:
+	case first.withdraws && first.proxy == nil:
 		w.linef("    all_down: withdraw  # as in %s; delete it to keep the last route if the check fails on every node", c.format)
+	}
+	if first.proxy != nil && first.proxy.isShared {
+		w.linef("    # A move for one dead backend then leaves the others' clients connected. See docs/how-to/connections.md.")
+		w.linef("    keep_connections: true  # needs Linux 5.10, and UDP port 4151 between the nodes")
 	}
 	if first.bind != "" {
 		w.linef("    vip: {bind: %s}", first.bind)
@@ -251,8 +264,13 @@ func (c *cluster) writeElection(w *writer, s *service) {
 	if s.penalties != nil {
 		w.linef("      penalties: %s", s.penalties)
 	}
-	w.linef("    failback: %s", s.instances[0].failback)
-	w.linef("    damping: {penalty: 0}  # as in %s; delete it to hold a flapping node down", c.format)
+	first := s.instances[0]
+	if first.failback != nil {
+		w.linef("    failback: %s", first.failback)
+	}
+	if first.proxy == nil {
+		w.linef("    damping: {penalty: 0}  # as in %s; delete it to hold a flapping node down", c.format)
+	}
 }
 
 // notes collects the places of each distinct remark, in the order of the files.
@@ -304,6 +322,9 @@ func (c *cluster) writeNotes(w *writer) {
 	}
 	for _, h := range c.hosts {
 		visit(h.directives)
+	}
+	for _, proxy := range c.proxies {
+		visit(proxy.remarks)
 	}
 	changed.write(w, "Translated with a difference:")
 	skipped.write(w, "Not translated:")

@@ -12,8 +12,15 @@ import (
 // HAProxyName is the file name of HAProxy's configuration, if all nodes have the same.
 const HAProxyName = "haproxy.cfg"
 
-// haproxySocket is directly in /run, because not every distribution has /run/haproxy.
-const haproxySocket = "/run/haproxy-rhid.sock"
+// What rhid's health checks need in HAProxy's global section.
+const (
+	// HAProxySocket is directly in /run, because not every distribution has /run/haproxy.
+	HAProxySocket = "/run/haproxy-rhid.sock"
+	// HAProxySocketLine lets the user rhid read HAProxy's state, and change nothing.
+	HAProxySocketLine = "stats socket " + HAProxySocket + " user rhid mode 600 level user"
+	// HAProxyStatsSessions is the value of "stats maxconn".
+	HAProxyStatsSessions = 100
+)
 
 //go:embed haproxy.cfg.tmpl
 var haproxyTemplate string
@@ -93,7 +100,10 @@ func (s *Setup) haproxyFiles() ([]File, error) {
 // haproxyText returns HAProxy's configuration for the nodes of a site, or for all nodes if site is empty.
 func (s *Setup) haproxyText(site string) (string, error) {
 	var text strings.Builder
-	functions := template.FuncMap{"socket": func() string { return haproxySocket }, "site": func() string { return site }}
+	functions := template.FuncMap{
+		"socketLine": func() string { return HAProxySocketLine }, "statsSessions": func() int { return HAProxyStatsSessions },
+		"site": func() string { return site },
+	}
 	err := template.Must(template.New(HAProxyName).Funcs(functions).Parse(haproxyTemplate)).Execute(&text, s)
 	return text.String(), err
 }

@@ -33,7 +33,7 @@ func (s Service) CheckKind() CheckKind {
 func (s Service) Check() string {
 	switch s.CheckKind() {
 	case CheckHAProxy:
-		return fmt.Sprintf("{type: haproxy, socket: %s, backend: %s}", haproxySocket, word(s.Name))
+		return fmt.Sprintf("{type: haproxy, socket: %s, backend: %s}", HAProxySocket, word(s.Name))
 	case CheckDNS:
 		// A dns check needs a name that the server knows. Every name server answers or refuses this query, with the
 		// same ID, and asks no other server: version.bind, type TXT, class CHAOS.
