@@ -49,6 +49,8 @@ type Type struct {
 	PerService bool
 	// Holds marks a type that keeps one connection (Holder), and so can probe only one address.
 	Holds bool
+	// MissesHang marks a type that asks the application nothing, so that its result stays the same when the application hangs.
+	MissesHang bool
 }
 
 // NeedsTarget returns the kind of target that a check with these options needs.

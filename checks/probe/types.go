@@ -11,7 +11,7 @@ func Types() []checks.Type {
 			Doc: "makes one HTTP/1.1 request on a fresh connection and checks status and body"},
 		{Name: "https", Target: checks.TargetPort, New: func() checks.Options { return new(httpsOptions) },
 			Doc: "is http over TLS, and checks the certificate as well"},
-		{Name: "icmp", Target: checks.TargetHost, New: func() checks.Options { return new(icmpOptions) },
+		{Name: "icmp", MissesHang: true, Target: checks.TargetHost, New: func() checks.Options { return new(icmpOptions) },
 			Doc: "sends ICMP echo requests and checks loss and round trip time"},
 		{Name: "grpc", Target: checks.TargetPort, New: func() checks.Options { return new(grpcOptions) },
 			Doc: "asks a gRPC server for its health (grpc.health.v1), with or without TLS"},
@@ -37,7 +37,7 @@ func Types() []checks.Type {
 			Doc: "makes a TLS handshake and checks the certificate: chain, name, and days until expiry"},
 		{Name: "dns", Target: checks.TargetPort, New: func() checks.Options { return new(dnsOptions) },
 			Doc: "queries a name server over UDP or TCP, and checks the returned records"},
-		{Name: "bfd", New: func() checks.Options { return new(BFDOptions) },
+		{Name: "bfd", MissesHang: true, New: func() checks.Options { return new(BFDOptions) },
 			Doc: "checks that the BFD session with a router is up"},
 		{Name: "radius", Target: checks.TargetPort, New: func() checks.Options { return new(radiusOptions) },
 			Doc: "asks a RADIUS server to authenticate a user, or for its status, and verifies the reply authenticator"},
@@ -45,7 +45,7 @@ func Types() []checks.Type {
 			Doc: "checks an SMTP server's greeting and EHLO reply, with or without TLS"},
 		{Name: "ftp", Target: checks.TargetPort, New: func() checks.Options { return new(ftpOptions) },
 			Doc: "logs in to an FTP server, with or without TLS, and changes to a directory or fetches a file"},
-		{Name: "utilisation", Target: checks.TargetPort, New: func() checks.Options { return new(utilisationOptions) },
+		{Name: "utilisation", MissesHang: true, Target: checks.TargetPort, New: func() checks.Options { return new(utilisationOptions) },
 			Doc: "compares an interface's traffic with its capacity: a router's by SNMP, or without a target this host's"},
 	}
 }

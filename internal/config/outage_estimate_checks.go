@@ -56,6 +56,25 @@ func (c *Config) failedCheckOutage(s *Service) services.Outage {
 	return newOutage(slowest, by, "lower the check's interval, fast_interval, timeout or fall")
 }
 
+// MissesHang reports whether no health check of a service can notice that its proxy hangs. The weighted checks count too.
+func (c *Config) MissesHang(s *Service) bool {
+	misses := true
+	consider := func(ref *CheckRef) {
+		if check := c.CheckOfRef(ref); check != nil {
+			kind, _ := TypeOf(check.Type)
+			misses = misses && kind.MissesHang
+		}
+	}
+	s.Check.each(consider)
+	if s.Preference != nil {
+		for name := range s.Preference.Penalties {
+			ref := c.RefTo(name)
+			ref.each(consider)
+		}
+	}
+	return misses
+}
+
 // failedServersOutages estimates the outages when the last server behind HAProxy refuses connections, or goes silent.
 // They are zero for a service without a haproxy check. Backup servers end the outage sooner, but rhid's file does not show them.
 func (c *Config) failedServersOutages(s *Service) (refusing, silent services.Outage) {

@@ -110,6 +110,9 @@ type DrillService struct {
 	Expected      *services.Recovery `json:"expected,omitempty"`
 	RealDetection checks.Millis      `json:"real_detection_ms,omitempty"`
 	Assumed       bool               `json:"real_detection_assumed,omitempty"` // see services.Outage
+
+	// MissesHang means that no health check of the service can notice a hung proxy. Such a fault would outlast any RTO.
+	MissesHang bool `json:"misses_hang,omitempty"`
 }
 
 // DrillSite is the reachability of a service's VIPs from one site.
@@ -180,7 +183,7 @@ func (r *DrillReport) ServiceVerdict(s *DrillService) string {
 		return DrillRTOMissed
 	}
 	unprobed := len(s.Sites) == 0 || slices.ContainsFunc(s.Sites, func(site DrillSite) bool { return site.Unverified })
-	if late || !complete || unprobed {
+	if late || !complete || unprobed || s.MissesHang {
 		return DrillRTOUnverified
 	}
 	return DrillRTOMet

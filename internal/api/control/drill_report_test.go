@@ -27,3 +27,11 @@ func TestDrillVerdictIncludesDetection(t *testing.T) {
 		}
 	}
 }
+
+func TestDrillIsNotMetIfAHangGoesUnnoticed(t *testing.T) {
+	const second = checks.Millis(time.Second)
+	service := DrillService{Takeover: new(second), Sites: []DrillSite{{Reachable: new(second)}}, MissesHang: true}
+	if got := (&DrillReport{RTO: 5 * second}).ServiceVerdict(&service); got != DrillRTOUnverified {
+		t.Errorf("got %s", got)
+	}
+}

@@ -73,11 +73,14 @@ func newView(r *control.DrillReport) view {
 func summarise(r *control.DrillReport) string {
 	verdict := r.RTOVerdict()
 	var affected []*control.DrillService // the services that have the drill's verdict
-	var away []string
+	var away, missHang []string
 	for i := range r.Services {
 		s := &r.Services[i]
 		if r.ServiceVerdict(s) == verdict {
 			affected = append(affected, s)
+		}
+		if s.MissesHang {
+			missHang = append(missHang, s.Service)
 		}
 		if s.Return == nil && r.Outcome == control.DrillCompleted {
 			away = append(away, s.Service)
@@ -97,6 +100,8 @@ func summarise(r *control.DrillReport) string {
 		reason = "the drill is still running"
 	case len(r.Services) == 0:
 		reason = "no service failed over"
+	case missHang != nil:
+		reason = "no health check of " + strings.Join(missHang, ", ") + " can notice a hung proxy; add one that asks it, such as a haproxy check"
 	}
 	if away != nil {
 		reason += "; " + strings.Join(away, ", ") + " did not return"

@@ -83,6 +83,7 @@ func (d *drill) serviceReport(name string, m *measurement) control.DrillService 
 // addEstimate adds how long a real fault would take to be noticed. A drill of a service stands for a failed health check.
 // A drill of a node or a site stands for the slower of a failed health check and a silent host.
 func (d *drill) addEstimate(r *control.DrillService, m *measurement) {
+	r.MissesHang = d.node.Config().MissesHang(m.conf)
 	others := slices.DeleteFunc(slices.Clone(m.conf.Order), func(node string) bool { return d.spec.fails(node, r.Service) })
 	successor := slices.Concat(r.TakenOverBy, others, m.from)[0]
 	if !d.node.IsConfigured(successor) || !d.node.IsConfigured(m.from[0]) {
