@@ -51,6 +51,8 @@ func TestImportPrintsNothingAfterAnError(t *testing.T) {
 		sample + " --node a:b=10.1.0.11":                "is not a host name and an address",
 		sample + " --node a=10.1.0.1 --node a=10.1.0.2": "is given twice",
 		sample + " --router tor-1":                      "has no unicast IP address",
+		sample + " --haproxy-config none.cfg":           "open none.cfg: no such file",
+		"exabgp a.conf --haproxy-config a.cfg":          "only for keepalived",
 		sample + " --asn 0":                             `--asn: "0" is not one number`,
 		sample + " --port 70000":                        "from 1 to 65535",
 	} {
@@ -99,5 +101,21 @@ func TestSlipsInFlagsAreExplained(t *testing.T) {
 		if status := run(strings.Fields(args), &out, &out); status != exitUsage || !strings.Contains(out.String(), want) {
 			t.Errorf("%s: status %d: %s", args, status, &out)
 		}
+	}
+}
+
+func TestImportWritesAndPrintsTheLinesForHAProxy(t *testing.T) {
+	const line = "\n    stats socket /run/haproxy-rhid.sock user rhid mode 600 level user\n"
+	const args = "keepalived " + importSample + " --haproxy-config ../setup/importer/testdata/haproxy/debian.cfg " +
+		"--node lb-1=10.1.0.11 --node lb-2=10.1.0.12 --router 10.1.0.1 --router-asn 65000 --asn 65010"
+	stdout, stderr, status := runImport(args)
+	if err := validateConfig(t, stdout); status != 0 || err != nil || !strings.Contains(stderr, line) || strings.Contains(stdout, "s3cr3t") {
+		t.Errorf("status %d, config check: %v\n%s%s", status, err, stderr, stdout)
+	}
+	dir := t.TempDir()
+	stdout, stderr, status = runImport(args + " --dir " + dir)
+	written, err := os.ReadFile(dir + "/add-to-haproxy.cfg")
+	if status != 0 || err != nil || !strings.Contains(string(written), line) || !strings.Contains(stdout, string(written)) {
+		t.Errorf("with --dir: status %d, %v\n%s%s", status, err, stderr, stdout)
 	}
 }
