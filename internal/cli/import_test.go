@@ -22,8 +22,9 @@ func runImport(args string) (stdout, stderr string, status int) {
 func TestImportPassesConfigCheck(t *testing.T) {
 	stdout, stderr, status := runImport("keepalived " + importSample + " ../setup/importer/testdata/keepalived/lb-2/keepalived.conf " +
 		"--node lb-1=10.1.0.11 --node lb-2=10.1.0.12 --router 10.1.0.1 --router-asn 65000 --asn 65010 --port 443")
-	if status != 0 || !strings.HasPrefix(stderr, "warning: With the checks of web, rhid will not notice a proxy that hangs") ||
-		strings.Contains(stderr, "needs editing") || !strings.Contains(stdout, "\n    ports: [443]\n") || !strings.Contains(stdout, "ports: [9100]") {
+	const warning = "warning: With the checks of web, rhid will not notice a proxy that hangs"
+	onlyWarns := strings.HasPrefix(stderr, warning) && !strings.Contains(stderr, "needs editing")
+	if status != 0 || !onlyWarns || !strings.Contains(stdout, "\n    ports: [443]\n") || !strings.Contains(stdout, "ports: [9100]") {
 		t.Fatalf("status %d\n%s%s", status, stderr, stdout)
 	}
 	if err := validateConfig(t, stdout); err != nil {

@@ -136,7 +136,8 @@ func (f *haproxyFile) localListener(server *directive) *haproxyListener {
 	for i := range f.listeners {
 		l := &f.listeners[i]
 		// In a chroot, the server's path lacks the start of the listener's.
-		isSameSocket := target.socket != "" && (l.socket == target.socket || strings.HasSuffix(l.socket, "/"+strings.TrimPrefix(target.socket, "/")))
+		isInChroot := strings.HasSuffix(l.socket, "/"+strings.TrimPrefix(target.socket, "/"))
+		isSameSocket := target.socket != "" && (l.socket == target.socket || isInChroot)
 		if isSameSocket || (target.socket == "" && l.port == target.port && l.accepts(target.ip)) {
 			return l
 		}

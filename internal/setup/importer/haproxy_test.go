@@ -66,21 +66,27 @@ func TestHAProxyRoutes(t *testing.T) {
 		"a range of dst_port":  {text: rules("acl high dst_port 81:\nuse_backend b unless high"), want: "80:b 81:a 82:a"},
 		"an operator":          {text: rules("use_backend b if { dst_port -m int gt 81 }"), want: "80:a 81:a 82:b"},
 		"an ACL of two lines":  {text: rules("acl x dst_port 80\nacl x dst_port 82\nuse_backend b if ! x"), want: "80:a 81:b 82:a"},
-		"dst":                  {text: rules("use_backend b if { dst 10.255.0.9 }\nuse_backend c if { dst 10.255.0.0/24 }"), want: "80:c 81:c 82:c"},
-		"and, or":              {text: rules("use_backend b if { dst_port 80 } { path /x } or !{ dst_port le 81 }"), want: "80:b,a 81:a 82:b"},
-		"patterns in a file":   {text: toA("bind :80\nuse_backend b if { dst_port -f /etc/ports }"), want: "80:b,a"},
-		"no condition":         {text: toA("bind :80\nuse_backend b if FALSE\nuse_backend c"), want: "80:c"},
-		"a computed name":      {text: toA("bind :80\nuse_backend %[req.hdr(host),lower,map(/etc/hosts.map)]"), want: "80:b,c,a"},
-		"a redirect":           {text: frontend("bind :80\nhttp-request redirect scheme https code 301"), want: "80:"},
-		"statistics":           {text: frontend("bind :80\nhttp-request use-service prometheus-exporter")},
-		"other sections":       {text: toA("bind :80") + "peers p\nbind :1024\nring r\nserver s 10.9.1.1:1", want: "80:a"},
-		"a disabled frontend":  {text: toA("bind :80\ndisabled")},
-		"disabled servers":     {text: toA("bind :80\nuse_backend d if { path /d }") + "backend d\nserver s 10.9.1.1:1 disabled", want: "80:a"},
-		"the last defaults":    {text: "defaults\ndefault_backend a\ndefaults\ndefault_backend b\n" + frontend("bind :80"), want: "80:b"},
-		"named defaults":       {text: "defaults x\ndefault_backend c\ndefaults y from x\ndefaults\nfrontend f from y\nbind :80" + threeBackends, want: "80:c"},
-		"through a socket":     {text: "listen tls\nbind :443\nserver s abns@in send-proxy\n" + toA("bind abns@in accept-proxy"), want: "443:a"},
-		"a loop":               {text: "listen l\nbind :80\nserver s 127.0.0.1:80"},
-		"quotes and comments":  {text: frontend("description the bank's\nbind ':80'#:81\n#bind :82\ndefault_backend \"b\" # it's b"), want: "80:b"},
+		"dst": {
+			text: rules("use_backend b if { dst 10.255.0.9 }\nuse_backend c if { dst 10.255.0.0/24 }"), want: "80:c 81:c 82:c",
+		},
+		"and, or":             {text: rules("use_backend b if { dst_port 80 } { path /x } or !{ dst_port le 81 }"), want: "80:b,a 81:a 82:b"},
+		"patterns in a file":  {text: toA("bind :80\nuse_backend b if { dst_port -f /etc/ports }"), want: "80:b,a"},
+		"no condition":        {text: toA("bind :80\nuse_backend b if FALSE\nuse_backend c"), want: "80:c"},
+		"a computed name":     {text: toA("bind :80\nuse_backend %[req.hdr(host),lower,map(/etc/hosts.map)]"), want: "80:b,c,a"},
+		"a redirect":          {text: frontend("bind :80\nhttp-request redirect scheme https code 301"), want: "80:"},
+		"statistics":          {text: frontend("bind :80\nhttp-request use-service prometheus-exporter")},
+		"other sections":      {text: toA("bind :80") + "peers p\nbind :1024\nring r\nserver s 10.9.1.1:1", want: "80:a"},
+		"a disabled frontend": {text: toA("bind :80\ndisabled")},
+		"disabled servers":    {text: toA("bind :80\nuse_backend d if { path /d }") + "backend d\nserver s 10.9.1.1:1 disabled", want: "80:a"},
+		"the last defaults":   {text: "defaults\ndefault_backend a\ndefaults\ndefault_backend b\n" + frontend("bind :80"), want: "80:b"},
+		"named defaults": {
+			text: "defaults x\ndefault_backend c\ndefaults y from x\ndefaults\nfrontend f from y\nbind :80" + threeBackends, want: "80:c",
+		},
+		"through a socket": {text: "listen tls\nbind :443\nserver s abns@in send-proxy\n" + toA("bind abns@in accept-proxy"), want: "443:a"},
+		"a loop":           {text: "listen l\nbind :80\nserver s 127.0.0.1:80"},
+		"quotes and comments": {
+			text: frontend("description the bank's\nbind ':80'#:81\n#bind :82\ndefault_backend \"b\" # it's b"), want: "80:b",
+		},
 		"variables":            {text: "global\npresetenv V 10.255.0.10\n" + toA(`bind "$V:${P-80}","${V}:${PORT}"`), want: "80:a 443:a"},
 		"an unknown variable":  {text: toA(`bind "${VIP}:80"`), todo: "a variable that the file does not set"},
 		"a condition holds":    {text: conditional(`streq("$SITE",bj) && (defined(PORT) || defined(X))`), want: "80:a"},
@@ -150,7 +156,9 @@ func TestImportWithHAProxy(t *testing.T) {
 			`backend: "${check_frontend}"`, "vars: {check_frontend: pos}",
 		}},
 		"ports that differ": {vrrp(""), []string{single, webAndATM}, []string{"TODO make the files alike"}},
-		"another's file":    {vrrp(""), []string{strings.Replace(single, ":9100", "10.255.9.9:1", 1)}, []string{"TODO has no backend for 10.255.0.10"}},
+		"another's file": {
+			vrrp(""), []string{strings.Replace(single, ":9100", "10.255.9.9:1", 1)}, []string{"TODO has no backend for 10.255.0.10"},
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			result, err := importWithHAProxy(t, tt.keepalived, tt.haproxy...)
@@ -180,7 +188,9 @@ func TestHAProxyGetsOnlyTheLinesThatItLacks(t *testing.T) {
 		globals []string
 		want    []string
 	}{
-		"Debian's socket":  {[]string{"stats socket /run/haproxy/admin.sock mode 660 level admin"}, []string{"add-to-haproxy.cfg", socket, sessions}},
+		"Debian's socket": {
+			[]string{"stats socket /run/haproxy/admin.sock mode 660 level admin"}, []string{"add-to-haproxy.cfg", socket, sessions},
+		},
 		"its own socket":   {[]string{"stats socket /run/s group rhid mode 660"}, []string{"add-to-haproxy.cfg", sessions}},
 		"a closed socket":  {[]string{"stats socket /run/s group rhid mode 600\n" + sessions}, []string{"add-to-haproxy.cfg", socket}},
 		"nothing":          {[]string{socket + "\nstats maxconn 200"}, nil},
@@ -219,7 +229,8 @@ func TestBadHAProxyFiles(t *testing.T) {
 			t.Errorf("%q: got %v, want %s", text, err, want)
 		}
 	}
-	if _, err := importWithHAProxy(t, vrrp(""), webAndATM, webAndATM, webAndATM); err == nil || !strings.Contains(err.Error(), "one for each") {
+	_, err := importWithHAProxy(t, vrrp(""), webAndATM, webAndATM, webAndATM)
+	if err == nil || !strings.Contains(err.Error(), "one for each") {
 		t.Errorf("three files for two nodes: %v", err)
 	}
 }

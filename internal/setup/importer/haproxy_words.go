@@ -85,7 +85,7 @@ func (v *haproxyVariables) split(l line, s *source) ([]string, error) {
 	for rest := l.text; rest != ""; {
 		r, size := utf8.DecodeRuneInString(rest)
 		switch {
-		case r == '\\' && quote != '\'' && len(rest) > 1 && strings.Contains(` #\'"$`, rest[1:2]):
+		case r == '\\' && quote != '\'' && len(rest) > 1 && strings.ContainsAny(rest[1:2], ` #\'"$`):
 			out.add(rest[1:2])
 			size = 2
 		case r == '$' && quote == '"' && haproxyVariable.MatchString(rest):

@@ -112,7 +112,9 @@ func (p *pair) startWithImportedHAProxy() {
 // awaitBothBackends waits until the service is up, and has a standby that lacks nothing.
 func (p *pair) awaitBothBackends() {
 	p.t.Helper()
-	lacksServers := func(a control.Alarm) bool { return a.Code == control.AlarmServerDown || a.Code == control.AlarmClientsFailing }
+	lacksServers := func(a control.Alarm) bool {
+		return a.Code == control.AlarmServerDown || a.Code == control.AlarmClientsFailing
+	}
 	p.Await("a service with all its servers", patience, func(s control.Status) bool {
 		return s.Services[0].State == control.StateUp && s.Services[0].Standbys == 1 && !slices.ContainsFunc(s.Alarms, lacksServers)
 	})
