@@ -44,6 +44,8 @@ type Host struct {
 	local    *localAddresses
 	replies  conntrack.Replies
 	redirect atomic.Pointer[Redirect]
+
+	alsoDeliver func(ServicePacket) // see RoutedSender.Listen; may be nil
 }
 
 // receiveBuffer holds the bursts of all peers during a sweep.
@@ -254,6 +256,9 @@ func read(socket syscall.Conn, deliver func(rawsock.Datagram)) {
 func (h *Host) deliverPacket(data []byte, receiver Receiver) {
 	if packet, ok := parseServicePacket(data); ok {
 		receiver.DeliverService(packet)
+		if h.alsoDeliver != nil {
+			h.alsoDeliver(packet)
+		}
 	} else if router, destination, ok := parseRedirect(data); ok {
 		h.redirect.Store(&Redirect{Router: router, Destination: destination, At: time.Now()})
 	} else if to, payload, ok := parseProbe(data); ok && h.local.contains(to) {
