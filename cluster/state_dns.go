@@ -1,10 +1,14 @@
 package cluster
 
+import "net/netip"
+
 // DNSState is what a node publishes for DNS steering. Each node times its own hold-downs and shedding steps,
 // so all nodes derive the same answers without comparing clocks. It must not be modified once published.
 type DNSState struct {
 	// Links holds the state of each tracked link that DNS answers depend on. A link without a result yet is left out.
 	Links map[string]LinkState `json:"links,omitempty"`
+	// Addresses holds the sender's verdict on each TCP port of the other sites' DNS answers. A port that has never answered is left out.
+	Addresses map[netip.AddrPort]AddressState `json:"addresses,omitempty"`
 	// Shed is the percentage of its clients that the sender asks to have sent to other sites.
 	Shed int `json:"shed,omitempty"`
 	// LinkLoads holds the result of each link's load check.
@@ -36,6 +40,18 @@ const (
 	LinkUp       LinkState = "up"
 	LinkHoldDown LinkState = "hold-down" // up, but for less than the hold-down time
 	LinkDown     LinkState = "down"
+)
+
+// AddressState is a node's report on a port of another site's address.
+type AddressState string
+
+// The states of an address.
+const (
+	AddressUp       AddressState = "up"
+	AddressHoldDown AddressState = "hold-down"  // up, but it was down less than the hold-down time ago
+	AddressSilent   AddressState = "silent"     // It does not answer, but only for a short time so far, or for a known reason.
+	AddressNoWayOut AddressState = "no-way-out" // It does not answer, and the sender's own way out may be the cause.
+	AddressDown     AddressState = "down"
 )
 
 // Load says how much of a link's capacity is in use. The zero value means that this is not known.

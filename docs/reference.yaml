@@ -44,8 +44,8 @@ cluster:
   # journal. (default /var/lib/rhid)
   state_dir: /var/lib/rhid
   # Each node sends path probes (docs/reference/path-probes.md) to every VIP through its routers, to learn which
-  # node the packets really reach. Without them, rhid must rely on what the nodes and routers report. (default
-  # true)
+  # node the packets really reach. Without them, rhid must rely on what the nodes and routers report, and does not
+  # test the addresses of DNS names either. (default true)
   path_probes: true
   # Path probes go to this UDP port at each VIP. It must be the same on every node, and firewalls must let it
   # pass. (default 7847)
@@ -1513,7 +1513,8 @@ services:
     vips: [10.255.0.10/32, "fd00:255::10/128"]
     # Clients use these TCP ports. The nodes send service probes (docs/reference/path-probes.md) to them, and so
     # find faults that a local health check misses, such as a firewall rule. A service without `ports` and
-    # `udp_ports` is never `up` (docs/reference/path-probes.md).
+    # `udp_ports` is never `up` (docs/reference/path-probes.md). If the service has no VIP, they are the ports at
+    # which the other sites test the addresses of its DNS names (docs/how-to/dns.md).
     ports: [443, 8583]
     # Clients use these UDP ports. While path probes are lost, the active node watches the traffic there to decide
     # whether the service still works.
@@ -1766,8 +1767,8 @@ dns:
     every: 30s
     # A busy site or link sheds at most this share of its clients. (default 50%)
     max: 50%
-  # For this long after a link has recovered, its addresses are given out only if no better one is left. That
-  # keeps clients off a flapping link. (default 60s)
+  # For this long after a link or an unreachable address (docs/how-to/dns.md) has recovered, its answers are given
+  # out only if no better one is left. That keeps clients off a flapping link. (default 60s)
   link_hold_down: 1m
   # This tunes how the sites measure their round trips to resolvers, for names that have `latency` in
   # `dns.zones.names.prefer`.

@@ -83,6 +83,42 @@ func redundancyRows() []Row {
 			Links: []string{"reference/path-probes.md#backup-routes"},
 		},
 		{
+			Code: "dns-address-down", Severity: Warning, Scope: ClusterWide, Headline: Healthy, FromDrift: false,
+			Follows: nil,
+			Grade:   GradeProblem, Command: readRunbook,
+			English: Text{
+				Title: "An address of a name is unreachable",
+				Meaning: "The address used to answer the probes from the other sites, and has stopped, although its site is healthy. " +
+					"The name servers leave it out while another address is left.",
+				Advice: "Check the firewall, NAT and routes at the edge of the address's site. If a new rule drops only the probes, " +
+					"admit them, or run `rhid forget-paths`.",
+			},
+			Chinese: Text{
+				Title:   "域名的某个地址不可达",
+				Meaning: "该地址原本应答其他站点的探测，现在不再应答，而它所在的站点是健康的。只要还有其他地址，域名服务器就不再给出它。",
+				Advice:  "检查该地址所在站点出口的防火墙、NAT 和路由。若新规则只丢弃探测，请放行探测，或执行 `rhid forget-paths`。",
+			},
+			Links: []string{"how-to/dns.md#the-addresses-are-tested"},
+		},
+		{
+			Code: "dns-no-way-out", Severity: Warning, Scope: ClusterWide, Headline: Healthy, FromDrift: false,
+			Follows: nil,
+			Grade:   GradeProblem, Command: readRunbook,
+			English: Text{
+				Title: "A site reaches no other site's addresses",
+				Meaning: "All address probes of the site are lost. Either it has lost its own way out, or the other site is cut off. " +
+					"rhid cannot tell which, so it changes no answer.",
+				Advice: "Connect to each site's address from outside, and drain a site that does not answer. If all answer, " +
+					"repair the way out of the site that the alarm names.",
+			},
+			Chinese: Text{
+				Title:   "站点无法到达其他站点的任何地址",
+				Meaning: "该站点的地址探测全部丢失。可能是它自己的出口中断，也可能是另一站点与外界隔离。rhid 无法区分，因此不改变任何应答。",
+				Advice:  "从外部连接每个站点的地址，并排空没有应答的站点。若都有应答，请修复告警所指站点的出口。",
+			},
+			Links: []string{"how-to/dns.md#the-addresses-are-tested"},
+		},
+		{
 			Code: "dns-family-down", Severity: Warning, Scope: OneNode, Headline: Healthy, FromDrift: false,
 			Follows: nil,
 			Grade:   GradeProblem, Command: readRunbook,

@@ -44,6 +44,7 @@ func printNames(p page, dns *control.DNS, list bool, now time.Time) {
 	}
 	var affected, healthy [][]string
 	omitted := 0
+	unverified := 0
 	for _, n := range dns.Names {
 		switch {
 		case n.NeedsAttention():
@@ -52,10 +53,15 @@ func printNames(p page, dns *control.DNS, list bool, now time.Time) {
 			healthy = append(healthy, nameRows(n)...)
 		default:
 			omitted++
+			if slices.ContainsFunc(n.Sites, control.DNSSite.IsUnverified) {
+				unverified++
+			}
 		}
 	}
 	tableIfAny(p, "NAME SITE STATE ANSWERS NOTE", slices.Concat(affected, healthy))
-	if omitted > 0 {
+	if unverified > 0 {
+		p.say("%d of %d names have no known fault, but %d of them are unverified: rhid status names", omitted, len(dns.Names), unverified)
+	} else if omitted > 0 {
 		p.say("%d of %d names are normal in every site: rhid status names", omitted, len(dns.Names))
 	}
 	fmt.Fprintln(p)
@@ -84,9 +90,17 @@ func nameRows(n control.DNSName) [][]string {
 				eligible++
 			}
 		}
-		rows = append(rows, []string{n.Name, site.Site, string(site.State), fmt.Sprintf("%d/%d", eligible, len(site.Answers)), siteNote(n, site)})
+		rows = append(rows, []string{n.Name, site.Site, siteState(site), fmt.Sprintf("%d/%d", eligible, len(site.Answers)), siteNote(n, site)})
 	}
 	return rows
+}
+
+// siteState calls a site normal only if its addresses are known to work.
+func siteState(site control.DNSSite) string {
+	if site.IsUnverified() {
+		return string(control.StateUnverified)
+	}
+	return string(site.State)
 }
 
 func siteNote(n control.DNSName, site control.DNSSite) string {
@@ -106,6 +120,10 @@ func siteNote(n control.DNSName, site control.DNSSite) string {
 	}
 	notes = append(notes, site.Reason)
 	for _, a := range site.Answers {
+		lacksEvidence := a.IsUnverified() && site.IsUnverified() && !a.LinkImpaired()
+		if (a.AddressImpaired() || lacksEvidence) && !slices.Contains(notes, a.Detail) {
+			notes = append(notes, a.Detail)
+		}
 		if note := fmt.Sprintf("link %s: %s", a.Link, a.LinkState); a.LinkImpaired() && !slices.Contains(notes, note) {
 			notes = append(notes, note)
 		}
@@ -172,10 +190,11 @@ func printNameExplanation(p page, e control.NameExplanation) {
 	name := *cmp.Or(e.Main, &e.Name)
 	var sites, answers [][]string
 	for _, site := range name.Sites {
-		sites = append(sites, []string{site.Site, string(site.State), fmt.Sprint(site.Score), siteNote(name, site)})
+		sites = append(sites, []string{site.Site, siteState(site), fmt.Sprint(site.Score), siteNote(name, site)})
 		for _, a := range site.Answers {
 			answers = append(answers, []string{
 				a.Address.String(), site.Site, cmp.Or(a.ISP, "-"), cmp.Or(a.Link, "-"), fmt.Sprint(a.Weight), yesNo(a.Eligible),
+				cmp.Or(string(a.State), "-"), a.Detail,
 			})
 		}
 	}
@@ -183,7 +202,7 @@ func printNameExplanation(p page, e control.NameExplanation) {
 	table(p, "SITE STATE SCORE NOTE", sites)
 	if e.Main == nil && p.wide() { // eligibility describes only the main name
 		fmt.Fprintln(p)
-		table(p, "ADDRESS SITE ISP LINK WEIGHT ELIGIBLE", answers)
+		table(p, "ADDRESS SITE ISP LINK WEIGHT ELIGIBLE STATE EVIDENCE", answers)
 	}
 }
 

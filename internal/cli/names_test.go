@@ -145,7 +145,7 @@ func TestNameCommands(t *testing.T) {
 	socket := startNamesDaemon(t)
 	for args, want := range map[string]string{
 		"status":                                       "DNS server: NOT CONNECTED",
-		"status names":                                 "ebank2.example - - - backup of ebank.example ebank.example a normal 3/3",
+		"status names":                                 "ebank2.example - - - backup of ebank.example ebank.example a unverified 3/3",
 		"status names --json":                          `"client_prefixes": 1`,
 		"explain name:ebank":                           "can be answered with site a (192.0.2.1, 192.0.2.2",
 		"explain name:ebank -o wide":                   "192.0.2.2 a unicom - 1 yes",

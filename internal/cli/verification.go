@@ -140,7 +140,7 @@ func describeBases(bases []control.Basis) string {
 		control.BasisClients:      "served clients",
 		control.BasisDatagrams:    "arriving datagrams",
 		control.BasisRoute:        "path probes",
-		control.BasisHealthChecks: "health checks",
+		control.BasisAddressProbe: "address probes",
 	}
 	texts := make([]string, len(bases))
 	for i, basis := range bases {

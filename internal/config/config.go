@@ -142,7 +142,7 @@ type Cluster struct {
 	StateDir string `yaml:"state_dir" default:"/var/lib/rhid"`
 
 	// Each node sends [path probes](path-probes.md) to every VIP through its routers, to learn which node the packets really reach.
-	// Without them, rhid must rely on what the nodes and routers report.
+	// Without them, rhid must rely on what the nodes and routers report, and does not test the addresses of DNS names either.
 	PathProbes bool `yaml:"path_probes" default:"true"`
 
 	// Path probes go to this UDP port at each VIP. It must be the same on every node, and firewalls must let it pass.
@@ -165,6 +165,13 @@ type Cluster struct {
 	// `guarded`, it withdraws its route, and announces again if no node answers. With `hold`, it keeps the route, and so risks no
 	// interruption.
 	UnverifiedHandover string `yaml:"unverified_handover" default:"guarded" enum:"guarded,hold"`
+}
+
+// SiteGap is how long DNS steering waits after another site has lost its heartbeat. The whole silence is then a little longer than
+// twice the loss time, within which a gateway fails over.
+func (c *Cluster) SiteGap() time.Duration {
+	const margin = 500 * time.Millisecond
+	return max(0, 2*c.LossTime+margin-c.heartbeatTime())
 }
 
 // Control is the unix socket for commands.
@@ -598,7 +605,8 @@ type Service struct {
 
 	// Clients use these TCP ports. The nodes send [service probes](path-probes.md) to them, and so find faults that a local health
 	// check misses, such as a firewall rule. A service without `ports` and `udp_ports` is
-	// [never `up`](path-probes.md#a-service-without-ports).
+	// [never `up`](path-probes.md#a-service-without-ports). If the service has no VIP, they are the ports at which the other sites
+	// [test the addresses of its DNS names](../how-to/dns.md#the-addresses-are-tested).
 	Ports []int `yaml:"ports" min:"1" max:"65535"`
 
 	// Clients use these UDP ports. While path probes are lost, the active node watches the traffic there to decide whether the

@@ -30,8 +30,8 @@ type DNS struct {
 	// This sets the pace at which a busy site or link [sends clients elsewhere](../how-to/dns-load.md), which is called *shedding*.
 	Shed DNSShed `yaml:"shed"`
 
-	// For this long after a link has recovered, its addresses are given out only if no better one is left. That keeps clients off a
-	// flapping link.
+	// For this long after a link or an [unreachable address](../how-to/dns.md#the-addresses-are-tested) has recovered, its answers
+	// are given out only if no better one is left. That keeps clients off a flapping link.
 	LinkHoldDown time.Duration `yaml:"link_hold_down" default:"60s" max:"24h"`
 
 	// This tunes how the sites measure their round trips to resolvers, for names that have `latency` in

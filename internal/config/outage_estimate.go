@@ -162,9 +162,18 @@ func (r routeReplacement) withBFD(detection time.Duration) routeReplacement {
 	return r
 }
 
+func (c *Config) shareSite(one, other string) bool {
+	a, hasOne := c.Node(one)
+	b, hasOther := c.Node(other)
+	return hasOne && hasOther && a.Site == b.Site
+}
+
 func (c *Config) silentHostOutage(s *Service, from, to string) services.Outage {
 	heartbeat := c.Cluster.heartbeatTime()
 	if s.DNSOnly() {
+		if from == to || !c.shareSite(from, to) {
+			return newOutage(heartbeat+c.Cluster.SiteGap(), "twice cluster.loss_time"+dnsCacheNote, "lower the TTL of its names")
+		}
 		return newOutage(heartbeat, "the heartbeat"+dnsCacheNote, "lower the TTL of its names")
 	}
 	var slowest routeReplacement

@@ -53,6 +53,10 @@ func (s *Service) parts() []Service {
 		return []Service{s.part(s.Name+"-"+familyIPv4, v4), s.part(s.Name+"-"+familyIPv6, v6)}
 	case s.checksVIPs():
 		return []Service{s.part(s.Name, s.VIPs)}
+	case s.DNSOnly():
+		part := *s
+		part.Ports = nil // They are those of its DNS answers (see PortFinder), and the nodes have no VIP at which to test them.
+		return []Service{part}
 	default:
 		return []Service{*s}
 	}

@@ -30,8 +30,10 @@ func (v *validator) services() {
 		v.description(p, s.Description)
 		unique(v, names, p.With("name"), s.Name, "there is a service %q already", s.Name)
 		v.serviceVIPs(p, s)
-		v.ports(p.With("ports"), s.Ports, s, "probing VIPs")
-		v.ports(p.With("udp_ports"), s.UDPPorts, s, "watching the clients of VIPs")
+		v.ports(p.With("ports"), s.Ports)
+		v.ports(p.With("udp_ports"), s.UDPPorts)
+		v.refuse(len(s.UDPPorts) > 0 && s.DNSOnly(), p.With("udp_ports"),
+			"is for watching the clients of VIPs, and the service has none; remove it, or add vips")
 		v.parts(p, s, names)
 		v.order(p, s)
 		d := s.Damping
@@ -55,9 +57,8 @@ func (v *validator) services() {
 // maxPorts bounds the service probes of a VIP, and its watched ports of each protocol.
 const maxPorts = 8
 
-func (v *validator) ports(at strict.Path, ports []int, s *Service, purpose string) {
+func (v *validator) ports(at strict.Path, ports []int) {
 	v.refuse(len(ports) > maxPorts, at, "has %d ports; list the %d most important ones at most", len(ports), maxPorts)
-	v.refuse(len(ports) > 0 && s.DNSOnly(), at, "is for %s, and the service has none; remove it, or add vips", purpose)
 	seen := map[int]strict.Path{}
 	for i, port := range ports {
 		unique(v, seen, at.With(i), port, "port %d is listed twice", port)

@@ -76,6 +76,9 @@ func (l *loop) setModel(m *model.Model) {
 	if l.d.prober != nil {
 		l.d.prober.Configure(m.ProbeSettings())
 	}
+	if l.d.addresses != nil {
+		l.d.addresses.Configure(addressProbeTargets(m), m.Config.Cluster.LossTime)
+	}
 	if l.d.standby != nil {
 		l.d.standby.Configure(standbyProbeSettings(m))
 	}

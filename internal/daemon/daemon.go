@@ -12,6 +12,7 @@ import (
 	"rhid/announce"
 	"rhid/announce/bfd"
 	"rhid/cluster"
+	"rhid/internal/addressprobe"
 	"rhid/internal/audit/recording"
 	"rhid/internal/audit/replication"
 	"rhid/internal/config"
@@ -76,6 +77,7 @@ type Daemon struct {
 	drains    *singleNodeDrainStore // nil in a cluster
 	prober    *pathprobe.Prober     // nil without path probes
 	standby   *standbyprobe.Prober  // nil without path probes, and in a simulation
+	addresses *addressprobe.Prober  // nil without path probes, and in a simulation
 	gateways  *gateways.Tracker     // nil without BGP, and with replaced backends
 	clients   Clients               // nil without path probes
 

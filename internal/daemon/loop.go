@@ -15,6 +15,7 @@ import (
 	"rhid/internal/audit/recording"
 	"rhid/internal/config/model"
 	"rhid/internal/failover"
+	"rhid/internal/failover/dns"
 	"rhid/internal/failover/drill"
 	"rhid/internal/failover/observed"
 	"rhid/internal/failover/retention"
@@ -75,8 +76,12 @@ func newLoop(d *Daemon, m *model.Model) *loop {
 	stepDowns, _ := state.LoadJSON[map[string]search.StepDown](d.state, stepDownsFile)
 	chains, _ := state.LoadJSON[retention.Chains](d.state, chainsFile)
 	paths, _ := state.LoadJSON[[]cluster.ProbedSites](d.state, pathsFile)
+	var addresses dns.AddressMemory
+	if d.addresses != nil {
+		addresses, _ = state.LoadJSON[dns.AddressMemory](d.state, addressesFile)
+	}
 	l.engine = failover.New(m, failover.Options{
-		Version: d.opts.Version, Holds: holds, StepDowns: stepDowns, Chains: chains, OpenPaths: paths,
+		Version: d.opts.Version, Holds: holds, StepDowns: stepDowns, Chains: chains, OpenPaths: paths, DNSAddresses: addresses,
 		PathProbes: d.prober != nil, ClientWatch: d.clients != nil, StandbyProbes: d.standby != nil,
 		KeepsLSAs: slices.Contains(m.Kernel.Readback.From, readback.FRR),
 	}, now)
@@ -143,6 +148,8 @@ func (l *loop) nextTurn(ctx context.Context, changed changeSignals, stop, reload
 		return func() { l.step(l.observeForwarding(time.Now())) }
 	case <-changed.probes:
 		return func() { l.step(l.observeProbes()) }
+	case <-changed.addresses:
+		return func() { l.step(failover.AddressesProbed(l.d.addresses.Collect())) }
 	case <-changed.clients:
 		return func() { l.step(l.engine.WithFullServers(l.d.clients.Collect())) }
 	case round := <-changed.standbyRounds:

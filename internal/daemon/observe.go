@@ -16,7 +16,7 @@ import (
 
 // changeSignals receive a value when a backend's state changes. Those of absent backends are nil.
 type changeSignals struct {
-	cluster, receivedRoutes, kernelRoutes, probes, clients, bfd <-chan struct{}
+	cluster, receivedRoutes, kernelRoutes, probes, addresses, clients, bfd <-chan struct{}
 
 	standbyRounds <-chan standbyprobe.Round
 }
@@ -32,6 +32,9 @@ func (d *Daemon) changeSignals() changeSignals {
 	}
 	if d.prober != nil {
 		signals.probes = d.prober.Changed()
+	}
+	if d.addresses != nil {
+		signals.addresses = d.addresses.Changed()
 	}
 	if d.clients != nil {
 		signals.clients = d.clients.Changed()

@@ -49,6 +49,7 @@ func (d *Daemon) openProber(m *model.Model, closers *teardown) {
 	}
 	if host, isReal := network.(*pathprobe.Host); isReal {
 		d.openStandbyProber(m, host)
+		d.openAddressProber(host, closers)
 	}
 }
 
@@ -73,6 +74,9 @@ func (l *loop) applyProbeEffects(effects *failover.Effects) {
 	}
 	if effects.TestStandbyNow != nil && l.d.standby != nil {
 		l.d.standby.TestNow(effects.TestStandbyNow)
+	}
+	if effects.DNSAddresses != nil {
+		l.d.state.PutJSON(addressesFile, effects.DNSAddresses)
 	}
 	if effects.OpenPaths != nil {
 		l.d.state.PutJSON(pathsFile, effects.OpenPaths)

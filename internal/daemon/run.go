@@ -145,6 +145,9 @@ func (d *Daemon) startTasks(m *model.Model, task taskStarter) {
 	if d.standby != nil {
 		task("standby probes", d.standby.Run)
 	}
+	if d.addresses != nil {
+		task("address probes", func(ctx context.Context) error { d.addresses.Run(ctx, d.phase); return nil })
+	}
 	if d.clients != nil {
 		task("client watch", d.clients.Run)
 	}

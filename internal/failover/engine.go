@@ -42,6 +42,9 @@ type Options struct {
 
 	StandbyProbes bool // the caller sends StandbyTested while `cluster.standby_probes` is set
 	KeepsLSAs     bool // the caller passes Effects.KeepLSAsUntil to the host's FRR
+
+	// DNSAddresses is Effects.DNSAddresses as stored before the restart. It must be nil unless the caller sends AddressesProbed.
+	DNSAddresses dns.AddressMemory
 }
 
 // Engine wires the stages together, and owns their state and timers. It is not safe for concurrent use.
@@ -137,6 +140,8 @@ type Effects struct {
 	Exports map[netip.Prefix]announce.VIPStatus
 	// DNSTable is the complete DNS answer table, or nil if it is unchanged. It stays valid, and must not be modified.
 	DNSTable *policy.Table
+	// DNSAddresses has what the address probes have learned. It must be stored for Options.DNSAddresses. It is nil if it is unchanged.
+	DNSAddresses dns.AddressMemory
 	// Journal lists the events to record.
 	Journal []status.Entry
 	// AbortDrill must be replicated, to end the drill on the other nodes too.
@@ -171,6 +176,7 @@ func New(m *model.Model, opts Options, now time.Time) *Engine {
 	}
 	e.dnsTimer.Fire = func() {} // every Step updates DNS
 	Reloaded{m}.apply(e)
+	e.dns.RestoreAddresses(opts.DNSAddresses)
 	return e
 }
 

@@ -10,6 +10,7 @@ import (
 	"rhid/announce"
 	"rhid/checks"
 	"rhid/cluster"
+	"rhid/internal/addressprobe"
 	"rhid/internal/api/control"
 	"rhid/internal/failover/dns"
 	"rhid/internal/failover/export"
@@ -194,6 +195,11 @@ type DNSClientsLoaded struct{ Digest string }
 
 func (ev DNSClientsLoaded) apply(e *Engine) { e.dns.SetClients(ev.Digest) }
 
+// AddressesProbed carries the results of address probes that have changed.
+type AddressesProbed addressprobe.Results
+
+func (ev AddressesProbed) apply(e *Engine) { e.dns.ApplyAddressProbes(addressprobe.Results(ev)) }
+
 // StopRequested starts a graceful shutdown. Each further request skips one phase of the shutdown.
 type StopRequested struct{}
 
@@ -218,6 +224,7 @@ func (ev ClusterObserved) apply(e *Engine) {
 		e.drills.Follow(views(e.ordered))
 	}
 	if e.network.SyncOpenPaths() {
+		e.dns.ForgetAddresses()
 		for _, s := range e.local {
 			s.evidence.ForgetPaths()
 			s.requests.Withdrawal = e.node.Now // `rhid forget-paths` also ends the backup routes that lost probes have caused.

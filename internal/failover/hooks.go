@@ -54,6 +54,7 @@ func (e *Engine) updateDNS() {
 		e.effects.State = &e.node.Published
 	}
 	e.effects.DNSTable = table
+	e.effects.DNSAddresses = e.dns.TakeAddressMemory()
 	if table == nil {
 		return
 	}

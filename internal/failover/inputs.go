@@ -53,7 +53,7 @@ func (e *Engine) inputs(electing []services.Service, query *timing.Clock) servic
 			Alive:    peer.Liveness == cluster.Alive,
 			Lost:     peer.Liveness == cluster.Dead,
 			Fresh:    clock.Within(peer.Since, node.SettleTimeout()),
-			Services: peerInputs(peer, all, query),
+			Services: peerInputs(peer, all, query, e.dns.MayBeInGap(peer, clock)),
 			Outdated: e.dns.Outdated(peer),
 		}
 	}
@@ -88,8 +88,9 @@ func (s *service) ownInput(clock *timing.Clock) services.State {
 }
 
 // peerInputs returns a peer's states for the election. Each state has the conclusions that the peer has gossiped, and what this node has
-// concluded about the peer's route.
-func peerInputs(peer *cluster.NodeView, all []*service, query *timing.Clock) (states map[string]services.State) {
+// concluded about the peer's route. A service without a VIP has no route to witness, so its takeover waits while the peer may be in a
+// gap of the line between the sites.
+func peerInputs(peer *cluster.NodeView, all []*service, query *timing.Clock, mayBeInGap bool) (states map[string]services.State) {
 	for i, s := range all {
 		reported := peer.Service(s.view.Name)
 		if reported.State == (services.State{}) && !slices.Contains(s.view.Model.Conf.Order, peer.Name) {
@@ -105,6 +106,9 @@ func peerInputs(peer *cluster.NodeView, all []*service, query *timing.Clock) (st
 		state.Witness = route.Witness
 		if peer.Liveness == cluster.Dead && !s.awaitsSilentPeer(peer, clock) {
 			state.Witness = services.Abstains
+		}
+		if mayBeInGap && s.view.DNSOnly() {
+			state.Witness = services.SeesRoute
 		}
 		state.Converged = clock.Elapsed(route.ExportedSince, s.view.Node.Config().Stop.DrainTime) && !route.Pending
 		state.Overdue = s.export.Timers.Overdue(clock, peer.Name)

@@ -38,7 +38,7 @@ func (s *Snapshot) dnsAlarms() []control.Alarm {
 	d := &s.DNS
 	alarms := d.clientDataAlarms(s.Now)
 	if d.Table != nil {
-		alarms = slices.Concat(d.nameAlarms(), d.familyAlarms(), alarms)
+		alarms = slices.Concat(d.nameAlarms(), d.addressAlarms(), d.familyAlarms(), alarms)
 	}
 	add := func(code string, since time.Time, detail string) {
 		alarms = append(alarms, control.Alarm{Code: code, What: s.Model.Self.Name, Since: since, Detail: detail})
@@ -132,6 +132,8 @@ func describeUnusableSites(name *policy.Name, sites []string) string {
 		cause := "their link is down"
 		if h := name.Sites[site]; h.State == policy.Drained || h.State == policy.Down {
 			cause = h.Reason
+		} else if len(name.Impaired) > 0 {
+			cause = "they are unreachable, or their link is down"
 		}
 		described[i] = fmt.Sprintf("%s (%s)", site, cause)
 	}

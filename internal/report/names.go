@@ -61,7 +61,7 @@ func describeNames(table policy.Table, compiled *policy.Policy) []control.DNSNam
 // describeSites groups a name's answers by site, in configured order.
 func describeSites(name *policy.Name, links map[string]policy.Health, offer policy.Offer) []control.DNSSite {
 	var sites []control.DNSSite
-	for _, a := range name.Answers {
+	for index, a := range name.Answers {
 		i := slices.IndexFunc(sites, func(s control.DNSSite) bool { return s.Site == a.Site })
 		if i < 0 {
 			health, known := name.Sites[a.Site]
@@ -76,6 +76,10 @@ func describeSites(name *policy.Name, links map[string]policy.Health, offer poli
 		}
 		a.Address = a.Address.Unmap()
 		answer := control.DNSAnswer{Address: a.Address, ISP: a.ISP, Link: a.Link, Weight: a.Weight, Eligible: slices.Contains(offer.Answers, a)}
+		if index < len(name.Tests) {
+			answer.State = name.Tests[index].State()
+			answer.Detail = name.Tests[index].Describe()
+		}
 		if a.Link != "" {
 			answer.LinkState = cmp.Or(links[a.Link].State, policy.Normal)
 			answer.LinkLoad = name.LinkLoads[a.Link].Load

@@ -68,15 +68,12 @@ func (s *Snapshot) isStillForwarded(r *Service) bool {
 func (s *Snapshot) assess(r *Service, paths control.Paths, holders []control.Holder) Assessment {
 	evidence := s.portEvidence(r, paths)
 	if r.Model.Conf.DNSOnly() {
-		evidence = []control.Evidence{{State: control.StateUp, Basis: control.BasisHealthChecks}}
-		for _, h := range holders {
-			evidence[0].Nodes = append(evidence[0].Nodes, h.Node)
-		}
+		evidence = s.addressEvidence(r, holders)
 		if behind := &r.BehindProxy; behind.GoesOn() {
-			evidence[0] = control.Evidence{
+			evidence = []control.Evidence{{
 				State: delivery.DownIf(len(holders) == 1 && !behind.Failures[0].Partial), Basis: control.BasisClientsFail,
 				Cause: alarm.Cause(behind.Failures[0].Cause), Nodes: []string{behind.Node},
-			}
+			}}
 		}
 	}
 	if state, basis := s.overallEvidence(r, holders); state != "" {
@@ -242,6 +239,8 @@ func (s *Snapshot) weaknessOf(r *Service, holders []control.Holder) string {
 		return "no router has a session"
 	case r.Downtime.Recurs():
 		return keepsFailing
+	case len(s.addressesOf(r).LeftOut) > 0:
+		return s.addressesOf(r).LeftOut[0].Address.String() + " is unreachable, so DNS leaves it out"
 	case active < r.Plan.Wanted:
 		return fmt.Sprintf("%d of %d nodes are active", active, r.Plan.Wanted)
 	case active == 1 && len(r.Plan.Candidates) > 1 && !slices.ContainsFunc(r.Plan.Candidates, standsBy):

@@ -86,7 +86,7 @@ func successTemplate(basis control.Basis) string {
 	case control.BasisDatagrams:
 		return "datagrams arrive at {port} of {nodes}; no health check expects an answer there"
 	default:
-		return "the health checks pass at {nodes}; the service has no VIP to probe"
+		return "a probe from another site connects to {port}"
 	}
 }
 
@@ -129,6 +129,10 @@ func gapTemplate(e *control.Evidence) string {
 		return "the route leads to {nodes}, but the service lists no ports or udp_ports to test"
 	case e.Basis == control.BasisClients:
 		return "some clients are served at {nodes}, but the service lists no ports or udp_ports to test"
+	case e.Basis == control.BasisAddressUntested && e.Port == 0:
+		return "no port of " + e.VIP.Addr().String() + " is known to probe; add ports to the service"
+	case e.Basis == control.BasisAddressUntested:
+		return "no probe from another site connects to {port} of " + e.VIP.Addr().String()
 	case e.Port == 0 && lacksProbes(e.Basis):
 		return "no probe confirms it"
 	case e.Basis == control.BasisProbesUnanswered:
@@ -156,7 +160,7 @@ func gapTemplate(e *control.Evidence) string {
 func lacksProbes(basis control.Basis) bool {
 	switch basis {
 	case control.BasisProbesUnanswered, control.BasisNoProber, control.BasisNoDatagram, control.BasisOldConnections,
-		control.BasisRoute, control.BasisClients:
+		control.BasisRoute, control.BasisClients, control.BasisAddressUntested:
 		return true
 	default:
 		return false

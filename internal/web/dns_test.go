@@ -29,6 +29,7 @@ func withNames(snap *report.Snapshot) *report.Snapshot {
 		policy.Name{
 			Name: "ebank", Answers: answers, Sites: map[string]policy.Health{"bj": {State: policy.Busy, Shed: 20, Score: 100}},
 			LinkLoads: map[string]policy.LinkLoad{"unicom": {Load: "high", Shed: 30}},
+			Tests:     []policy.AddressTest{{Address: answers[0].Address, Site: "bj", Port: 443, Finding: policy.Connects, From: []string{"sh"}}},
 		},
 		policy.Name{Name: "shop", Answers: answers, Sites: map[string]policy.Health{"bj": {State: policy.Down}}})
 	snap.Model.Config.DNS = &config.DNS{}

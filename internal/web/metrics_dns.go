@@ -1,6 +1,7 @@
 package web
 
 import (
+	"net/netip"
 	"slices"
 	"strings"
 
@@ -53,14 +54,20 @@ func (e exposition) dnsNames(names []control.DNSName) {
 	score := e.gauge("dns_site_score", "Health score of a site for a name, 0 to 100.", "name", "site")
 	linkUp := e.gauge("dns_link_up", "Whether a link of DNS answers is up.", "link", "site")
 	linkShed := e.gauge("dns_link_shed_ratio", "Share of its clients that a link sends elsewhere.", "name", "link")
+	addressState := e.gauge("dns_address_state", "What the other sites' probes show about an address. Always 1.", "name", "address", "state")
 	var seen [][2]string
 	for _, n := range names {
 		up.set(boolValue(!n.AllDown), n.Name)
+		addresses := map[netip.Addr]bool{} // A name may list an address for several ISPs.
 		for _, site := range n.Sites {
 			state.set(1, n.Name, site.Site, string(site.State))
 			shed.set(float64(site.Shed)/100, n.Name, site.Site)
 			score.set(float64(site.Score), n.Name, site.Site)
 			for i, a := range site.Answers {
+				if a.State != "" && !addresses[a.Address] {
+					addresses[a.Address] = true
+					addressState.set(1, n.Name, a.Address.String(), string(a.State))
+				}
 				if a.LinkLoad != "" && !slices.ContainsFunc(site.Answers[:i], func(b control.DNSAnswer) bool { return b.Link == a.Link }) {
 					linkShed.set(float64(a.LinkShed)/100, n.Name, a.Link)
 				}

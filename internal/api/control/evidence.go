@@ -25,7 +25,7 @@ func (d Delivery) Fails() bool { return d == DeliveryPartial || d == DeliveryFai
 
 // Evidence is the state of one port of a VIP for the clients of one site, and what that state rests on.
 type Evidence struct {
-	VIP  netip.Prefix `json:"vip,omitzero"`   // zero for a service that is steered by DNS alone
+	VIP  netip.Prefix `json:"vip,omitzero"`   // for a service without a VIP, an address of its DNS names
 	Port int          `json:"port,omitempty"` // 0 if the service lists no port
 	UDP  bool         `json:"udp,omitempty"`
 	Site string       `json:"site,omitempty"`
@@ -83,7 +83,7 @@ const (
 	BasisServiceProbe Basis = "service-probe" // another node's service probe connects
 	BasisClients      Basis = "clients"       // the active node sees that its clients are served
 	BasisDatagrams    Basis = "datagrams"     // datagrams arrive at a UDP port from which no health check expects an answer
-	BasisHealthChecks Basis = "health-checks" // the service has no VIP, and its health checks pass
+	BasisAddressProbe Basis = "address-probe" // the service has no VIP, and another site's probe connects to the address of its DNS name
 )
 
 // The bases of the states down and degraded.
@@ -103,6 +103,7 @@ const (
 	BasisRoute            Basis = "route"             // the route leads to a node, but the service lists no port to test there
 	BasisProbesUnanswered Basis = "probes-unanswered" // probes have never passed or are filtered, and no client has come
 	BasisNoProber         Basis = "no-prober"         // no other node probes the port, and no client has come
+	BasisAddressUntested  Basis = "address-untested"  // no probe from another site connects to the address of a DNS name
 	BasisNoDatagram       Basis = "no-datagram"       // no probe tests a UDP port, and no client has come
 	BasisOldConnections   Basis = "old-connections"   // older connections work, but no new one has been seen
 	BasisUnconfirmedLoss  Basis = "unconfirmed-loss"  // probes have just been lost

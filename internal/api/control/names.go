@@ -95,6 +95,10 @@ type DNSAnswer struct {
 	Weight    int          `json:"weight"`
 	Eligible  bool         `json:"eligible"` // clients may be given it now
 
+	// State is what the other sites' address probes show, and Detail says why. An unverified address is given out like one that is up.
+	State  policy.AddressState `json:"state,omitempty"`
+	Detail string              `json:"detail,omitempty"`
+
 	// These are set if the name sheds from busy links.
 	LinkLoad string `json:"link_load,omitempty"` // low, high, busy or unknown
 	LinkShed int    `json:"link_shed_percent,omitempty"`
@@ -106,11 +110,24 @@ func (a DNSAnswer) LinkLoaded() bool { return a.LinkLoad == "busy" || a.LinkShed
 // LinkImpaired reports whether the answer has a link that is not normal.
 func (a DNSAnswer) LinkImpaired() bool { return a.Link != "" && a.LinkState != policy.Normal }
 
+// AddressImpaired reports whether the answer is avoided because its address is unreachable, or has only just recovered.
+func (a DNSAnswer) AddressImpaired() bool {
+	return a.State == policy.AddressDown || a.State == policy.AddressHoldDown
+}
+
+// IsUnverified reports whether nothing shows whether the answer's address works.
+func (a DNSAnswer) IsUnverified() bool { return a.State == policy.AddressUnverified }
+
+// IsUnverified reports whether the site is normal, but nothing shows that all its addresses work.
+func (s DNSSite) IsUnverified() bool {
+	return s.State == policy.Normal && slices.ContainsFunc(s.Answers, DNSAnswer.IsUnverified)
+}
+
 // NeedsAttention reports whether a fault or an operator override affects the name.
 func (n DNSName) NeedsAttention() bool {
 	overridden := n.Pin != "" || n.Shift != nil
 	return n.AllDown || overridden || slices.ContainsFunc(n.Sites, func(s DNSSite) bool {
-		impaired := s.State != policy.Normal || s.Shed > 0 || s.Score < 100
+		impaired := s.State != policy.Normal || s.Shed > 0 || s.Score < 100 || slices.ContainsFunc(s.Answers, DNSAnswer.AddressImpaired)
 		return impaired || slices.ContainsFunc(s.Answers, DNSAnswer.LinkImpaired) || slices.ContainsFunc(s.Answers, DNSAnswer.LinkLoaded)
 	})
 }

@@ -56,7 +56,8 @@ const (
 	tierHoldDown
 	tierDrained
 	tierOutOfContact
-	tierSiteDown // better than a failed link: the load balancer can still show an error page
+	tierUnreachable // better than a failed site: a new filter may drop only the probes
+	tierSiteDown    // better than a failed link: the load balancer can still show an error page
 	tierLinkDown
 	tierBothDown
 )
@@ -138,6 +139,7 @@ func compilePools(name *Name, links map[string]Health) (*[2]pool, error) {
 		if candidates[i], err = newCandidate(answer, name.Sites[answer.Site], link); err != nil {
 			return nil, fmt.Errorf("answer %d: %w", i+1, err)
 		}
+		candidates[i].tier = max(candidates[i].tier, addressTier(name.Impaired[candidates[i].Address]))
 		if candidates[i].Address.Is4() {
 			countIPv4++
 		}
@@ -147,6 +149,17 @@ func compilePools(name *Name, links map[string]Health) (*[2]pool, error) {
 	}
 	slices.SortFunc(candidates, func(a, b candidate) int { return cmp.Or(a.Address.Compare(b.Address), cmp.Compare(a.seed, b.seed)) })
 	return &[2]pool{IPv4: newPool(name, prefer, candidates[:countIPv4]), IPv6: newPool(name, prefer, candidates[countIPv4:])}, nil
+}
+
+func addressTier(state AddressState) tier {
+	switch state {
+	case AddressDown:
+		return tierUnreachable
+	case AddressHoldDown:
+		return tierHoldDown
+	default:
+		return tierUp
+	}
 }
 
 func newCandidate(answer Answer, site, link Health) (candidate, error) {

@@ -24,6 +24,7 @@ const (
 	ReasonAllDown
 	ReasonOutOfContact
 	ReasonLatency
+	ReasonUnreachable
 	ReasonCount
 )
 
@@ -37,7 +38,7 @@ var reasons = [ReasonCount]struct{ code, text string }{
 	ReasonActive:    {"active", "the active site"},
 	ReasonLinkDown:  {"link-down", "the client's usual link is down"},
 	ReasonSiteDown:  {"site-down", "the client's usual site is down"},
-	ReasonHoldDown:  {"hold-down", "the client's usual site or link is in hold-down"},
+	ReasonHoldDown:  {"hold-down", "the client's usual site, link or address is in hold-down"},
 	ReasonDrained:   {"drained", "the client's usual site or link is drained"},
 	ReasonShed:      {"shed", "the client's usual site or link sheds a share of its clients"},
 	ReasonTrickle:   {"trickle", "in the trickle that keeps the standby path in use"},
@@ -48,6 +49,7 @@ var reasons = [ReasonCount]struct{ code, text string }{
 	ReasonAllDown:   {"all-down", "every answer is down, so one is given regardless"},
 
 	ReasonOutOfContact: {"out-of-contact", "no site is known to serve, so one that is out of contact is given"},
+	ReasonUnreachable:  {"unreachable", "the client's usual address has stopped answering the other sites' probes"},
 }
 
 // String returns the stable code for JSON and metrics.

@@ -57,7 +57,7 @@ func (p *Policy) resolve(name string, family Family, client netip.Addr, location
 	}
 	if chosen.tier == tierOutOfContact {
 		reason = ReasonOutOfContact
-	} else if chosen.tier >= tierSiteDown {
+	} else if chosen.tier > tierOutOfContact {
 		reason = ReasonAllDown
 	}
 	if client.Is4In6() && q.scope > 0 {
@@ -120,6 +120,7 @@ var failoverReasons = [...]Reason{
 	tierHoldDown:     ReasonHoldDown,
 	tierDrained:      ReasonDrained,
 	tierOutOfContact: ReasonSiteDown,
+	tierUnreachable:  ReasonUnreachable,
 	tierSiteDown:     ReasonSiteDown,
 	tierLinkDown:     ReasonLinkDown,
 	tierBothDown:     ReasonSiteDown,

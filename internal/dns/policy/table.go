@@ -27,6 +27,9 @@ type Table struct {
 	Regions map[string][]string `json:"regions,omitempty"` // each region's sites, nearest first
 	Links   map[string]Health   `json:"links,omitempty"`   // a missing link is Normal
 	Zones   []Zone              `json:"zones"`
+
+	// Services has the addresses of each service without a VIP, for the daemon's reports.
+	Services map[string]ServiceAddresses `json:"-"`
 }
 
 // Zone is a delegated zone.
@@ -55,6 +58,9 @@ type Name struct {
 	Active string            `json:"active,omitempty"` // the site elected for all clients, as by a colocated group
 	Pin    string            `json:"pin,omitempty"`    // the site that an operator chose for all clients
 	Shift  *Shift            `json:"shift,omitempty"`
+
+	Impaired map[netip.Addr]AddressState `json:"impaired,omitempty"` // the addresses that are down or in hold-down
+	Tests    []AddressTest               `json:"-"`                  // one for each answer, for the daemon's reports
 
 	Addresses      int                 `json:"addresses,omitempty"`        // the most in one response; 0 is one
 	LinkLoads      map[string]LinkLoad `json:"link_loads,omitempty"`       // by link, if the name sheds from busy links

@@ -30,7 +30,7 @@ func Stranded(name *policy.Name, links map[string]policy.Health) []services.Stra
 		if !slices.Contains(sites[recordType], a.Site) {
 			sites[recordType] = append(sites[recordType], a.Site)
 		}
-		if isInUse(site) && links[a.Link].State != policy.Down {
+		if isInUse(site) && links[a.Link].State != policy.Down && name.Impaired[a.Address.Unmap()] != policy.AddressDown {
 			usable[recordType] = true
 		}
 	}

@@ -16,10 +16,15 @@ import (
 // Reports has what each live node publishes for DNS, by node name. Without reports, links are up and no site is busy.
 type Reports map[string]cluster.DNSState
 
-// Plan returns the table for real or imagined election inputs. It ignores the reports of nodes that are down in them.
+// Plan returns the table for real or imagined election inputs. Of the nodes that are down in them, it uses only
+// the reports on other sites' addresses, because an unreachable address stays so when the node that probes it fails.
 func Plan(cfg *config.Config, in services.Inputs, reports Reports) policy.Table {
 	live := maps.Clone(reports)
-	maps.DeleteFunc(live, func(node string, _ cluster.DNSState) bool { return !in.Views[node].Alive })
+	for node := range live {
+		if !in.Views[node].Alive {
+			live[node] = cluster.DNSState{Addresses: live[node].Addresses}
+		}
+	}
 	return Table(cfg, Summarise(in, DNSOnly(cfg)), live)
 }
 
@@ -30,6 +35,9 @@ type builder struct {
 	parts   map[string][]Summary // by configured service
 	dnsOnly map[string]bool
 	links   map[string]policy.Health
+	ports   *config.PortFinder
+	tested  map[sitePort]policy.AddressTest
+	listed  map[serviceAddress]bool // the entries that policy.Table.Services has
 }
 
 // Table returns the answer table of a configuration that has a dns section. The result must not be modified.
@@ -41,12 +49,13 @@ func Table(cfg *config.Config, summaries Summaries, reports Reports) policy.Tabl
 func TableWithLastReports(cfg *config.Config, summaries Summaries, reports, last Reports) policy.Table {
 	b := builder{
 		cfg: cfg, reports: reports, last: last, parts: map[string][]Summary{}, dnsOnly: DNSOnly(cfg), links: map[string]policy.Health{},
+		ports: cfg.NewPortFinder(), tested: map[sitePort]policy.AddressTest{}, listed: map[serviceAddress]bool{},
 	}
 	for _, name := range slices.Sorted(maps.Keys(summaries)) {
 		s := summaries[name]
 		b.parts[s.configuredName] = append(b.parts[s.configuredName], s)
 	}
-	table := policy.Table{Regions: cfg.DNS.Regions, Links: b.links}
+	table := policy.Table{Regions: cfg.DNS.Regions, Links: b.links, Services: map[string]policy.ServiceAddresses{}}
 	for _, conf := range cfg.DNS.Zones {
 		zone := policy.Zone{Zone: conf.Zone, Names: make([]policy.Name, len(conf.Names))}
 		for _, name := range slices.Sorted(maps.Keys(conf.Nameservers)) {
@@ -58,6 +67,7 @@ func TableWithLastReports(cfg *config.Config, summaries Summaries, reports, last
 				b.applyShedding(&zone.Names[i], policy.FQDN(conf.Names[i].Name, conf.Zone), shed)
 			}
 			clearFutileShares(&zone.Names[i])
+			b.addServiceAddresses(&table, &zone.Names[i], &conf.Names[i])
 		}
 		table.Zones = append(table.Zones, zone)
 	}
@@ -92,7 +102,9 @@ func (b *builder) buildName(conf *config.DNSName) policy.Name {
 	}
 	applyOverrides(&name, required)
 	b.failUnreachableSites(&name)
+	b.applyAddressTests(&name, conf)
 	rankSilentSites(&name, required)
+	rankStartingSites(&name, required)
 	preferLeastDamagedSite(&name, required)
 	return name
 }

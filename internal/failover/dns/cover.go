@@ -12,6 +12,22 @@ import (
 type Cover struct {
 	config *config.Config
 	sites  siteStates // nil until the first table of DNS answers has been built
+	table  *policy.Table
+}
+
+// Addresses returns the addresses of the DNS names that list a service without a VIP.
+func (c Cover) Addresses(service *config.Service) policy.ServiceAddresses {
+	if c.table == nil {
+		return policy.ServiceAddresses{}
+	}
+	return c.table.Services[service.Of()]
+}
+
+// HasUnreachableAddress reports whether one of a service's Addresses has stopped answering.
+func (c Cover) HasUnreachableAddress(service *config.Service) bool {
+	addresses := c.Addresses(service)
+	isUnreachable := func(test policy.AddressTest) bool { return test.Finding == policy.Unreachable }
+	return len(addresses.LeftOut) > 0 || slices.ContainsFunc(addresses.InUse, isUnreachable)
 }
 
 // Successors reports whether other sites can replace a DNS-only service, that is, one without a VIP, that runs in one site. The service is

@@ -109,7 +109,7 @@ func TestCoverNeedsEveryAddressFamily(t *testing.T) {
 	up := policy.Health{State: policy.Normal}
 	www := &cfg.DNS.Zones[0].Names[1]
 	www.Answers = append(www.Answers, config.DNSAnswer{Address: netip.MustParseAddr("2001:db8::1"), Site: "a"})
-	cover := Cover{cfg, siteStates{"www.example": {"a": up, "b": up}}}
+	cover := Cover{config: cfg, sites: siteStates{"www.example": {"a": up, "b": up}}}
 	for i, want := range []bool{false, true} {
 		if _, covered := cover.Successors(&cfg.Services[i]); covered != want {
 			t.Errorf("%s: covered %t, want %t", cfg.Services[i].Name, covered, want)

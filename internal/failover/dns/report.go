@@ -26,7 +26,8 @@ type ownReport struct {
 func SameReport(a, b cluster.DNSState) bool {
 	sameLoad := a.Shed == b.Shed && maps.Equal(a.LinkLoads, b.LinkLoads) && maps.Equal(a.NameShed, b.NameShed)
 	sameLoad = sameLoad && maps.Equal(a.NextShed, b.NextShed)
-	return sameLoad && maps.Equal(a.Links, b.Links) && a.Clients == b.Clients && a.Stopping == b.Stopping && SameWitness(&a, &b)
+	sameReach := maps.Equal(a.Links, b.Links) && maps.Equal(a.Addresses, b.Addresses)
+	return sameLoad && sameReach && a.Clients == b.Clients && a.Stopping == b.Stopping && SameWitness(&a, &b)
 }
 
 // SameWitness reports whether two reports say the same about other nodes: which are missing, and which are restarting. A change in that
@@ -73,6 +74,15 @@ func (r *ownReport) update(clock *timing.Clock, conf *config.DNS, health Health,
 		}
 	}
 	return report
+}
+
+func (r *ownReport) hasLinkDown() bool {
+	for _, state := range r.links {
+		if state == cluster.LinkDown {
+			return true
+		}
+	}
+	return false
 }
 
 // advanceShedding changes the percentage of shed clients by at most one step in each interval. It rises while the node is

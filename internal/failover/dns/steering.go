@@ -1,4 +1,4 @@
-// Package dns is the failover engine's part in DNS steering: it gossips this node's links and load,
+// Package dns is the failover engine's part in DNS steering: it gossips this node's links, load and address probes,
 // builds the answer table from the elections, and says when DNS has moved a site's clients away.
 package dns
 
@@ -42,6 +42,9 @@ type Steering struct {
 	shedders map[string]*shedder // by steering.ShedKey
 	stopped  map[string]stoppedPeer
 
+	addresses addressWatch
+	heard     map[string]heardAddresses // by peer
+
 	clients      string               // the digest of this node's data about the client networks
 	otherClients map[string]time.Time // the live peers that have another digest, and since when
 }
@@ -55,7 +58,9 @@ type role struct {
 }
 
 // New returns a Steering that is off until Configure.
-func New(node *view.Node) *Steering { return &Steering{node: node, stopped: map[string]stoppedPeer{}} }
+func New(node *view.Node) *Steering {
+	return &Steering{node: node, stopped: map[string]stoppedPeer{}, heard: map[string]heardAddresses{}}
+}
 
 // Configure applies the `dns` section of a new configuration.
 func (s *Steering) Configure() {
@@ -71,6 +76,7 @@ func (s *Steering) Configure() {
 	s.outdated = true
 	s.dnsOnly = steering.DNSOnly(s.node.Config())
 	s.own.configure(s.node.Model)
+	s.addresses.configure(s.node.Config(), s.node.Model.Self.Site)
 }
 
 func rolesOf(cfg *config.Config) map[string]role {
@@ -135,6 +141,7 @@ func (s *Steering) Summarise(in services.Inputs) {
 		return
 	}
 	in.Covered = nil // Covered is derived from the table, so it must not be an input of the table.
+	in.Views = s.bridgeGaps(in.Views)
 	for name, summary := range steering.Summarise(in, s.dnsOnly) {
 		if s.Lists(name) && !reflect.DeepEqual(s.summaries[name], summary) {
 			s.summaries[name] = summary
@@ -160,6 +167,7 @@ func (s *Steering) Update(health Health) (*cluster.DNSState, *policy.Table) {
 	overloadShed := s.own.shed
 	own := s.own.update(&s.clock, s.node.Config().DNS, health, s.latestFailback())
 	own.LinkLoads = health.LinkLoads
+	own.Addresses = s.reportAddresses(s.latestFailback())
 	own.Shed = s.guardOverloadShedding(overloadShed)
 	own.NameShed, own.NextShed = s.advanceShedding()
 	own.Clients = s.clients
@@ -167,12 +175,7 @@ func (s *Steering) Update(health Health) (*cluster.DNSState, *policy.Table) {
 	own.Stopping = s.node.Stopping
 	own.Restarting = s.trackRestarts()
 	s.trackClientData()
-	reports := steering.Reports{s.node.Self(): own}
-	for peer := range s.node.LivePeers {
-		if peer.State != nil && peer.State.DNS != nil {
-			reports[peer.Name] = *peer.State.DNS
-		}
-	}
+	reports := s.gatherReports(&own)
 	if last := s.lastReports(); !maps.EqualFunc(reports, s.reports, SameReport) || !maps.EqualFunc(last, s.last, SameReport) {
 		s.reports = reports
 		s.last = last
@@ -196,6 +199,7 @@ func (s *Steering) Update(health Health) (*cluster.DNSState, *policy.Table) {
 	s.table = &table
 	s.sites = sites
 	s.names = namesOf(&table)
+	s.addresses.noteTable(&table)
 	return &own, s.table
 }
 
@@ -234,4 +238,6 @@ func (s *Steering) Deadline() time.Time { return s.clock.Deadline() }
 func (s *Steering) Reports() steering.Reports { return s.reports }
 
 // Cover returns the sites to which the current DNS answers send the clients.
-func (s *Steering) Cover() Cover { return Cover{config: s.node.Config(), sites: s.sites} }
+func (s *Steering) Cover() Cover {
+	return Cover{config: s.node.Config(), sites: s.sites, table: s.table}
+}

@@ -155,7 +155,7 @@ func TestCoverNeedsAnotherSiteForEveryName(t *testing.T) {
 			if cfg.Services[i].Name != tt.service {
 				continue
 			}
-			got, covered := Cover{cfg, tt.sites}.Successors(&cfg.Services[i], tt.excluded...)
+			got, covered := Cover{config: cfg, sites: tt.sites}.Successors(&cfg.Services[i], tt.excluded...)
 			if !cmp.Equal(got, tt.want) || covered != (tt.want != nil) {
 				t.Errorf("%s: %q, %t; want %q", name, got, covered, tt.want)
 			}

@@ -21,11 +21,15 @@ type measurement struct {
 	conf     *config.Service
 	from, to []string // the active nodes that simulate the failure, and the nodes that took over
 
+	vacated []string // see vacatedNodes; nil unless the field `from` is
+
 	detected, withdrawn, takenOver, returned time.Time
 
 	served   map[port]bool // the ports at which a successor has served a client
 	unproven string        // a port at which nothing has shown that a successor serves
 	failing  outage        // the time in which clients have failed at a successor
+
+	addresses addressReach // of a service without a VIP
 
 	test       standbyTest
 	failingFor time.Duration // for how long the clients had been failing when the test of the standbys ended
@@ -90,9 +94,16 @@ func newMeasurement(d *drill, s *view.Service) *measurement {
 			m.from = append(m.from, node)
 		}
 	}
+	if m.from == nil {
+		m.vacated = vacatedNodes(d, s)
+		m.test.isPlanned = m.test.isPlanned || m.vacated != nil // The active node stays, so no standby is tested.
+	}
 	m.learnProbedVIPs(s)
 	return m
 }
+
+// losers returns the nodes that the drill takes clients from.
+func (m *measurement) losers() []string { return slices.Concat(m.from, m.vacated) }
 
 // failsNow reports whether this node simulates its failure at this moment. If the drill fails a standby too, that standby fails before the
 // active nodes and recovers after them. Otherwise the service would briefly move to that standby.
@@ -138,7 +149,9 @@ func (m *measurement) update(s *view.Service, plan *services.Decision, cover dns
 		overdue = "had no route"
 	}
 	evidence := gatherEvidence(s)
-	if m.failing.track(s, m.observeClients(s, evidence), d.spec.RTO) && overdue == "" {
+	clientsFail := m.observeClients(s, evidence)
+	addressFails := m.observeAddresses(s, cover)
+	if m.failing.track(s, clientsFail || addressFails, d.spec.RTO) && overdue == "" {
 		overdue = "failed its clients"
 	}
 	if d.ended.IsZero() {
@@ -170,7 +183,7 @@ func (m *measurement) measureFailover(s *view.Service, plan *services.Decision, 
 	drilled := &m.drill.spec
 	detected := true
 	withdrawn := true
-	for _, node := range m.from {
+	for _, node := range m.losers() {
 		state := s.Reported(node)
 		detected = detected && state.Fitness <= services.Out
 		withdrawn = withdrawn && !state.Announcing && state.Left == ""
@@ -250,6 +263,9 @@ func (m *measurement) measureReturn(s *view.Service, plan *services.Decision) {
 			}
 			return
 		}
+	}
+	if slices.ContainsFunc(m.vacated, func(node string) bool { return s.Reported(node).Fitness < services.Trial }) {
+		return
 	}
 	handingOver := func(c services.Candidate) bool {
 		return c.Drilled() || (!c.Chosen && (c.Holds || s.Reported(c.Node).Left != ""))

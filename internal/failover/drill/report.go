@@ -55,8 +55,12 @@ func (d *drill) report(outcome string) *Record {
 		"Reachability is from the nodes' path probes through their routers; for a branch, run rhid probe there.",
 		"Each time is when " + d.node.Self() + " learned of the step, so it includes the gossip delay.",
 	}
+	if d.movesOnlyNames() {
+		r.Measured[0] = "Withdrawal, takeover and return are real changes of the DNS answers. Cached answers last for their TTL on top."
+		r.Measured[1] = "Reachability is from the nodes' probes of the other sites' addresses; for a client, run rhid probe there."
+	}
 	for _, name := range slices.Sorted(maps.Keys(d.services)) {
-		if m := d.services[name]; m.from != nil && !d.partial {
+		if m := d.services[name]; len(m.losers()) > 0 && !d.partial {
 			r.Services = append(r.Services, d.serviceReport(name, m))
 		}
 	}
@@ -67,11 +71,15 @@ func (d *drill) report(outcome string) *Record {
 
 func (d *drill) serviceReport(name string, m *measurement) control.DrillService {
 	r := control.DrillService{
-		Service: name, From: m.from, Detection: d.offset(m.detected), Withdrawal: d.offset(m.withdrawn),
+		Service: name, From: m.losers(), Detection: d.offset(m.detected), Withdrawal: d.offset(m.withdrawn),
 		Takeover: d.offset(m.takenOver), TakenOverBy: m.to, Return: d.offset(m.returned), ReturnNote: m.notReturned,
 	}
 	m.addStandbyTest(&r)
 	d.addEstimate(&r, m)
+	if m.conf.DNSOnly() {
+		r.Sites = d.addressReports(m)
+		return r
+	}
 	for _, n := range d.node.Model.Nodes {
 		if !slices.ContainsFunc(r.Sites, func(s control.DrillSite) bool { return s.Site == n.Site }) {
 			r.Sites = append(r.Sites, d.siteReport(n.Site, m))
@@ -85,11 +93,11 @@ func (d *drill) serviceReport(name string, m *measurement) control.DrillService 
 func (d *drill) addEstimate(r *control.DrillService, m *measurement) {
 	r.MissesHang = d.node.Config().MissesHang(m.conf)
 	others := slices.DeleteFunc(slices.Clone(m.conf.Order), func(node string) bool { return d.spec.fails(node, r.Service) })
-	successor := slices.Concat(r.TakenOverBy, others, m.from)[0]
-	if !d.node.IsConfigured(successor) || !d.node.IsConfigured(m.from[0]) {
+	successor := slices.Concat(r.TakenOverBy, others, r.From)[0]
+	if !d.node.IsConfigured(successor) || !d.node.IsConfigured(r.From[0]) {
 		return
 	}
-	r.Expected = new(d.node.Config().EstimateOutages(m.conf, m.from[0], successor))
+	r.Expected = new(d.node.Config().EstimateOutages(m.conf, r.From[0], successor))
 	fault := r.Expected.FailedCheck
 	failsHosts := !services.ParseSubject(d.spec.Subject).NamesServices()
 	if silent := r.Expected.SilentHost; failsHosts && silent.DetectionMS > fault.DetectionMS {

@@ -37,6 +37,9 @@ type cutOffs struct {
 //
 // Scripts: uplink-keeps-failing, uplink-fails-half-of-the-time.
 func (j judge) trackCutOffs() {
+	if j.view.DNSOnly() { // It has no route to keep.
+		return
+	}
 	series := &j.cutOffs
 	if line := j.net.Lines[series.site]; line.SilentSince.IsZero() && !j.view.Within(line.ReturnedAt, timing.GapMemory) {
 		*series = cutOffs{}

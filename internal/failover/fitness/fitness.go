@@ -154,7 +154,7 @@ func (s *Service) Update(in *Input) services.State {
 	s.applyOverload(&state, in)
 	state.KeepsClients = s.restart.KeepsClients(s.dns, s.view, &state, in.Ramping)
 	s.keepDNSClients(&state, unblocked || waits)
-	applyLimits(&state, s.view.Node, in)
+	applyLimits(&state, s.view.Node, in, s.dns.Lists(s.view.Name) && s.dns.AwaitsGap())
 	s.wasReady = state.Fitness == services.Ready
 	state.Blocked = s.blocked
 	s.describeRestart(&state, in)

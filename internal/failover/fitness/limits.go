@@ -12,7 +12,7 @@ import (
 
 // applyLimits caps the fitness by each limit that applies. The order does not affect the fitness, but it does affect the reason that is
 // shown to the operator: that reason comes from the first of the limits with the lowest cap.
-func applyLimits(state *services.State, node *view.Node, in *Input) {
+func applyLimits(state *services.State, node *view.Node, in *Input, awaitsGap bool) {
 	if in.Export.NoRouter.Code != "" {
 		limit(state, services.Stuck, services.CodeNoRouter, in.Export.NoRouter.Evidence)
 	}
@@ -40,7 +40,8 @@ func applyLimits(state *services.State, node *view.Node, in *Input) {
 	if in.Export.Overdue {
 		limit(state, services.Stuck, services.CodeNotExported, "its route was not advertised within handover_timeout")
 	}
-	if !in.Announcing && node.LacksQuorum() {
+	// A gap between the sites must change no DNS answer. The election itself still lets no standby take over without quorum.
+	if !in.Announcing && node.LacksQuorum() && !awaitsGap {
 		state.Limit(services.Stuck, services.NoQuorumReason())
 	}
 	limitIfCutOff(state, in)

@@ -162,7 +162,7 @@ func TestDNSHoldDownFollowsAllButARestart(t *testing.T) {
 		},
 		"a crash": func(s *stage) {
 			s.kill("n0")
-			s.wantInA(detection, 0)
+			s.wantInA(5*time.Second, 0) // Until then, the site's silence may be a gap in the line.
 			time.Sleep(witnessHold)
 			s.start("n0", false)
 		},
@@ -234,4 +234,30 @@ func TestDNSAlarmForDifferentClientData(t *testing.T) {
 		load("n1", second)
 		wantAlarm(time.Second, false)
 	})
+}
+
+func TestGapsBetweenSitesChangeNoDNSAnswer(t *testing.T) {
+	quorum := dnsShape()
+	quorum.Quorum = true
+	for _, shape := range []Shape{oneNodePerSite(), dnsShape(), quorum} {
+		play(t, shape, func(s *stage) {
+			watch := func(period time.Duration) {
+				for end := time.Now().Add(period); time.Now().Before(end) && !t.Failed(); {
+					s.wantInA(gossipTime, 50)
+				}
+			}
+			a, b := s.nodesIn("A"), s.nodesIn("B")
+			for _, gap := range []time.Duration{900 * time.Millisecond, 900 * time.Millisecond, 3 * time.Second} {
+				s.cut(a, b, true, true)
+				watch(gap)
+				s.cut(a, b, true, false)
+				watch(5 * time.Second)
+			}
+			for _, node := range s.names {
+				if s.alarmed(node, control.AlarmRouteGone) {
+					t.Errorf("%s has raised %s", node, control.AlarmRouteGone)
+				}
+			}
+		})
+	}
 }
