@@ -28,8 +28,8 @@ overload: not-busy
 defaults: {order: [bj1, bj2, sh1, sh2], failback: {delay: 10s}, damping: {penalty: 0}}
 services:
   # Within a site, BGP moves the public addresses between the two nodes.
-  - {name: front-bj, vips: [203.0.113.10/32, 203.0.113.138/32], order: [bj1, bj2], check: haproxy}
-  - {name: front-sh, vips: [198.51.100.10/32, 198.51.100.138/32], order: [sh1, sh2], check: haproxy}
+  - {name: front-bj, vips: [203.0.113.10/32, 203.0.113.138/32], ports: [80], order: [bj1, bj2], check: haproxy}
+  - {name: front-sh, vips: [198.51.100.10/32, 198.51.100.138/32], ports: [80], order: [sh1, sh2], check: haproxy}
   - {name: ns1, vips: [203.0.113.53/32], order: [bj1, bj2], announcers: 2, check: nameserver}
   - {name: ns2, vips: [198.51.100.153/32], order: [sh1, sh2], announcers: 2, check: nameserver}
   # Between the sites, DNS moves the clients. These services need no VIPs.
