@@ -21,6 +21,9 @@ const (
 // failure.
 const longestDetection = 20 * time.Second
 
+// longestDoubt is how long a service may be unverified while the nodes look for the cause of a failure.
+const longestDoubt = 7 * time.Second
+
 // stateSample is the state of one service at one time.
 type stateSample struct {
 	service string
@@ -88,11 +91,24 @@ func (t *stateTrack) observe(sample stateSample, now time.Time) bool {
 	if sample.topic() == t.recorded.topic() || now.Sub(t.since) < t.timeToConfirm(&sample) {
 		return false
 	}
+	sample.onset = t.onsetOf(&sample)
 	t.recorded = sample
-	if lead := t.since.Sub(sample.onset); lead < 0 || lead > longestDetection {
-		t.recorded.onset = t.since
-	}
 	return true
+}
+
+// onsetOf returns when the latest state began. A failure whose evidence has no time of its own, such as a foreign route that
+// is found seconds after the probes were lost, began with the brief doubt that preceded it.
+func (t *stateTrack) onsetOf(sample *stateSample) time.Time {
+	lead := t.since.Sub(sample.onset)
+	wasInDoubt := t.wasServed && t.recorded.found == control.FoundUnverified && t.since.Sub(t.recorded.onset) <= longestDoubt
+	switch {
+	case lead >= 0 && lead <= longestDetection:
+		return sample.onset
+	case wasInDoubt && sample.fails():
+		return t.recorded.onset
+	default:
+		return t.since
+	}
 }
 
 // isOverBudget counts a change, and reports whether there have been too many.

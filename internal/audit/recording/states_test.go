@@ -49,6 +49,8 @@ func TestStatesAreRecordedWithTheirOnset(t *testing.T) {
 	for samples, want := range map[string][]string{
 		"ssssss":       {"served from 0"},
 		"uussfffss":    {"unverified from 0", "served from 2", "failing from 4", "served from 7"},
+		"ssuuufff":     {"served from 0", "unverified from 2", "failing from 2"},
+		"ssuuuuuuuuff": {"served from 0", "unverified from 2", "failing from 10"},
 		"ssfssuss":     {"served from 0"},
 		"uufffss":      {"unverified from 0", "served from 5"},
 		"fffss":        {"served from 3"},
