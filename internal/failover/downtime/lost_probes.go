@@ -44,17 +44,21 @@ type probeLoss struct {
 // trackLoss decides when a loss of this node's probes is an outage.
 //
 // A brief loss is an outage unless something shows that only the probes fail: clients are served, a site peer's probes pass, or this
-// standby's own link is down. A gap of up to a second on the way to another site is none either, because TCP bridges it. A loss that lasts
-// is an outage only if the evidence for the service's state shows failing clients. It then counts from its beginning to its end.
-// Clients that are served during a brief loss show a filter that comes and goes. The budget then starts afresh, and no brief loss counts
-// for GapMemory (30 s).
+// standby's own link is down or its routers have just returned. A gap of up to a second on the way to another site is none either, because
+// TCP bridges it. A loss that lasts is an outage only if the evidence for the service's state shows failing clients. It then counts from
+// its beginning to its end. Clients that are served during a brief loss show a filter that comes and goes. The budget then starts afresh,
+// and no brief loss counts for GapMemory (30 s).
 //
 // Without this rule, the report would lack the outages that end before they are confirmed, or would count a filter against probes.
 //
-// Scripts: brief-losses-add-up, brief-losses-of-probes-move-nothing, line-keeps-going-silent, gateway-fails-over-and-back.
+// Scripts: brief-losses-add-up, brief-losses-of-probes-move-nothing, line-keeps-going-silent, gateway-fails-over-and-back,
+// site-returns-before-its-wan.
 func (s *Service) trackLoss(v *view.Service, in *Facts, isDue, isShown bool) {
 	if !in.Network.LinkFailedAt.IsZero() {
 		s.linkFailedAt = v.Now
+	}
+	if in.Disconnected {
+		s.disconnectedAt = v.Now
 	}
 	at := slices.IndexFunc(v.VIPs(), func(vip netip.Prefix) bool { return isLost(v, in, vip) })
 	if at < 0 || !isDue {
@@ -78,6 +82,8 @@ func (s *Service) beginLoss(v *view.Service, in *Facts) {
 		isRemote: !hasRouteInSite(v, in),
 		// A brief fault of the link may be over before the link's own probes show it.
 		lostLink: announced.IsZero() && v.Now.Sub(s.linkFailedAt) < timing.GapMemory,
+		// A site's routers return to its LAN before they return to the WAN. The other site's nodes know better what clients meet.
+		isHarmless: v.Now.Sub(s.disconnectedAt) < timing.LSAInterval && slices.ContainsFunc(v.Model.Conf.Order, v.Node.IsRemote),
 	}
 }
 
