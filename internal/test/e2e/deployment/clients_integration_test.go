@@ -182,6 +182,18 @@ func (e experience) isFelt(wait period) bool {
 	return hasFailed || wait.length() > gapTolerance
 }
 
+// waitedWithin returns for how much of an outage some client waited, outside a period that is left out.
+// A segment that is repeated at once does not count, because it gives the nodes nothing to report.
+func (e experience) waitedWithin(outage, leftOut period) (sum time.Duration) {
+	waits := slices.DeleteFunc(slices.Concat(slices.Collect(maps.Values(e.waits))...), func(wait period) bool {
+		return !outage.includes(wait) || !e.isFelt(wait) || leftOut.includes(wait)
+	})
+	for _, wait := range joinPeriods(waits, 0) {
+		sum += wait.length()
+	}
+	return sum
+}
+
 func (s *watchedService) experienceIn(window period) experience {
 	e := experience{nodes: map[string][]string{}, waits: map[string][]period{}}
 	for branch, p := range s.probers {

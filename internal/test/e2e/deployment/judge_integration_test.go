@@ -90,7 +90,7 @@ func (d *deployment) judge() {
 	d.logf("the cluster is at rest")
 	window := period{d.judgedUntil, time.Now().Add(-attemptTime)}
 	d.judgedUntil = window.to
-	reports := d.availabilityReports()
+	reports := d.finalReports()
 	for _, s := range d.services {
 		met := s.experienceIn(window)
 		d.logf("%s: %d new connections were served by %v, the slowest in %v, and %d failed; outages: %v",
@@ -234,6 +234,18 @@ func (d *deployment) availabilityReports() map[string][]journal.Availability {
 	return reports
 }
 
+// finalReports waits until the reports have no open outage. One stays open until the other nodes' records have arrived.
+func (d *deployment) finalReports() (reports map[string][]journal.Availability) {
+	d.Lab.WaitFor("the end of every reported outage", faultWait, func() bool {
+		askedAt := time.Now()
+		reports = d.availabilityReports()
+		return !slices.ContainsFunc(slices.Concat(slices.Collect(maps.Values(reports))...), func(a journal.Availability) bool {
+			return len(a.Outages) > 0 && a.Outages[len(a.Outages)-1].To.After(askedAt.Add(-attemptTime))
+		})
+	})
+	return reports
+}
+
 func reportedOutages(report []journal.Availability, service string, window period) (outages []period) {
 	for _, s := range report {
 		for _, outage := range s.Outages {
@@ -260,25 +272,25 @@ func (d *deployment) judgeReport(s *watchedService, met experience, node string,
 	disturbed := allGaps.span().widened(reportTolerance)
 	reported = slices.DeleteFunc(reported, disturbed.includes)
 	met.outages = slices.DeleteFunc(slices.Clone(met.outages), disturbed.includes)
-	disagrees := func(these, others []period) bool {
-		return slices.ContainsFunc(these, func(outage period) bool {
-			var counterpart time.Duration
-			for _, other := range others {
-				if other.from.Sub(outage.to) < reportTolerance && outage.from.Sub(other.to) < reportTolerance {
-					counterpart += other.length()
-				}
-			}
-			return (outage.length() - counterpart).Abs() > reportTolerance
-		})
+	areAdjacent := func(a, b period) bool {
+		return b.from.Sub(a.to) < reportTolerance && a.from.Sub(b.to) < reportTolerance
 	}
-	// A segment that is repeated at once lengthens the outage before it, but gives the nodes nothing to report.
-	reportable := slices.DeleteFunc(slices.Clone(met.outages), func(outage period) bool {
-		return !slices.ContainsFunc(slices.Concat(slices.Collect(maps.Values(met.waits))...), func(wait period) bool {
-			return outage.includes(wait) && met.isFelt(wait) && !disturbed.includes(wait)
-		})
-	})
-	if disagrees(reportable, reported) || disagrees(reported, met.outages) {
-		d.T.Errorf("%s: the clients had the outages %v, but %s reports %v", s.name, met.outages, node, reported)
+	isInvented := func(claim period) bool {
+		hasCounterpart := slices.ContainsFunc(met.outages, func(outage period) bool { return areAdjacent(outage, claim) })
+		return !hasCounterpart && claim.length() > reportTolerance
+	}
+	// An outage may have pauses in which clients were served. The report may include them, or leave them out.
+	isMisreported := func(outage period) bool {
+		var claimed time.Duration
+		for _, claim := range reported {
+			if areAdjacent(outage, claim) {
+				claimed += claim.length()
+			}
+		}
+		return claimed < met.waitedWithin(outage, disturbed)-reportTolerance || claimed > outage.length()+reportTolerance
+	}
+	if slices.ContainsFunc(reported, isInvented) || slices.ContainsFunc(met.outages, isMisreported) {
+		d.T.Errorf("%s: the clients had the outages %v, but %s reports %v; they waited %v", s.name, met.outages, node, reported, met.waits)
 	}
 }
 
