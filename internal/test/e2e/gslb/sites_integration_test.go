@@ -145,3 +145,14 @@ func TestDrainNamesTheFamilyThatCannotMove(t *testing.T) {
 	n.waitStatus("sh2", "status", control.AlarmDNSFamilyDown)
 	n.waitStatus("sh2", "plan --fail node:sh1", "AAAA clients cannot move")
 }
+
+// Only Beijing's nodes have service probes for Beijing's VIPs, and those never pass the edge.
+func TestOtherSiteProbesASitesOwnVIPs(t *testing.T) {
+	t.Parallel()
+	n := startNetwork(t)
+	n.waitStatus("bj1", "explain name:ebank -o wide", "shanghai connect to port 80 of "+bjTelecom)
+	n.Node("edge-bj").Must("nft", "table ip cut { chain c { type filter hook forward priority 0; iif { eth5, eth6 } tcp dport 80 drop; }; }")
+	n.waitAnswers("the edge drops the port", expected{"ebank": allShanghai, "pay": allShanghai})
+	n.Node("edge-bj").Must("nft", "delete table ip cut")
+	n.waitAnswers("the repair", expected{"ebank": nearest, "pay": allBeijing})
+}
