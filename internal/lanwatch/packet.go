@@ -1,0 +1,73 @@
+package lanwatch
+
+import (
+	"bytes"
+	"encoding/binary"
+	"net"
+	"net/netip"
+	"slices"
+
+	"golang.org/x/sys/unix"
+)
+
+// This file has the packets of ARP (RFC 826) and of neighbour discovery (RFC 4861), without their Ethernet headers.
+
+const (
+	arpHeader  = "\x00\x01\x08\x00\x06\x04" // for Ethernet and IPv4
+	arpRequest = "\x00\x01"
+	arpReply   = "\x00\x02"
+	arpSize    = 28
+
+	ipv6HeaderSize     = 40
+	nextHeaderOffset   = 6
+	hopLimitOffset     = 7
+	onLinkHopLimit     = 255
+	solicitation       = 135
+	advertisement      = 136
+	discoverySize      = 24 // of either message, without options
+	targetOffset       = 8
+	sourceLinkAddress  = "\x01\x01" // the type and length of that option
+	ethernetAddressLen = 6
+)
+
+// buildRequest returns a request for the owner of an address, and the MAC address to send it to.
+func buildRequest(fromMAC net.HardwareAddr, from, target netip.Addr) (packet []byte, to net.HardwareAddr) {
+	if target.Is4() {
+		packet = slices.Concat([]byte(arpHeader+arpRequest), fromMAC, from.AsSlice(), make([]byte, ethernetAddressLen), target.AsSlice())
+		return packet, bytes.Repeat([]byte{0xff}, ethernetAddressLen)
+	}
+	group := netip.MustParseAddr("ff02::1:ff00:0").AsSlice() // the solicited-node address
+	copy(group[13:], target.AsSlice()[13:])
+	message := slices.Concat([]byte{solicitation, 0, 0, 0, 0, 0, 0, 0}, target.AsSlice(), []byte(sourceLinkAddress), fromMAC)
+	length := byte(len(message))
+	pseudoHeader := slices.Concat(from.AsSlice(), group, []byte{0, length, 0, unix.IPPROTO_ICMPV6})
+	binary.BigEndian.PutUint16(message[2:], checksum(slices.Concat(pseudoHeader, message)))
+	header := []byte{0x60, 0, 0, 0, 0, length, unix.IPPROTO_ICMPV6, onLinkHopLimit}
+	return slices.Concat(header, from.AsSlice(), group, message), slices.Concat([]byte{0x33, 0x33}, group[12:])
+}
+
+// checksum returns the Internet checksum of an even number of bytes.
+func checksum(data []byte) uint16 {
+	var sum uint32
+	for word := range slices.Chunk(data, 2) {
+		sum += uint32(binary.BigEndian.Uint16(word))
+		sum = sum&0xffff + sum>>16
+	}
+	return ^uint16(sum)
+}
+
+// parseAnswer returns the address that an ARP reply or a neighbour advertisement claims.
+func parseAnswer(packet []byte) (address netip.Addr, ok bool) {
+	if len(packet) >= arpSize && bytes.HasPrefix(packet, []byte(arpHeader+arpReply)) {
+		sender := packet[len(arpHeader+arpReply)+ethernetAddressLen:]
+		return netip.AddrFrom4([4]byte(sender)), true
+	}
+	if len(packet) < ipv6HeaderSize+discoverySize || packet[0]>>4 != 6 {
+		return address, false
+	}
+	message := packet[ipv6HeaderSize:]
+	if packet[nextHeaderOffset] != unix.IPPROTO_ICMPV6 || packet[hopLimitOffset] != onLinkHopLimit || message[0] != advertisement {
+		return address, false
+	}
+	return netip.AddrFrom16([16]byte(message[targetOffset:])), true
+}
