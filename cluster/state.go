@@ -118,6 +118,9 @@ type ServiceState struct {
 	// observation). So no router takes them for old ones.
 	ContinuesLSAs bool `json:"continues_lsas,omitempty"`
 
+	// Owner says where another program, such as keepalived, has the service's VIP as an address on a LAN (an observation).
+	Owner Owner `json:"owner,omitempty"`
+
 	// Readiness is nil unless the sender tests itself with standby probes. The value must not be modified.
 	Readiness *Readiness `json:"standby_probes,omitempty"`
 
@@ -141,6 +144,15 @@ type ServiceState struct {
 	// HandoverSince is when the handover state began, by the sender's wall clock. It is for display only.
 	HandoverSince time.Time `json:"handover_since,omitzero"`
 }
+
+// Owner is the host on which another program has a VIP. It is empty if the sender knows of none.
+type Owner string
+
+// The owners.
+const (
+	OwnerIsSender    Owner = "sender"
+	OwnerIsOtherHost Owner = "other-host"
+)
 
 // BriefOutage is gossiped at the moment when a brief outage ends.
 type BriefOutage struct {

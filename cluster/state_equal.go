@@ -7,7 +7,7 @@ func SameServiceState(s, o ServiceState) bool {
 	sameExport := s.Places == o.Places && s.Of == o.Of && s.Sent == o.Sent && s.Left == o.Left &&
 		s.Refused == o.Refused && s.Undelivered == o.Undelivered && s.ContinuesLSAs == o.ContinuesLSAs
 	sameEvidence := slices.Equal(s.Misses, o.Misses) && slices.EqualFunc(s.Paths, o.Paths, samePath) && s.Unprobed == o.Unprobed &&
-		s.LANFault == o.LANFault && s.ConntrackFull == o.ConntrackFull && s.LastOutage == o.LastOutage
+		s.LANFault == o.LANFault && s.ConntrackFull == o.ConntrackFull && s.LastOutage == o.LastOutage && s.Owner == o.Owner
 	sameHandover := s.Handover == o.Handover && s.Backup == o.Backup &&
 		s.HandoverDetail == o.HandoverDetail && s.HandoverSince.Equal(o.HandoverSince)
 	return sameFitness(&s, &o) && sameExport && sameEvidence && sameClients(&s, &o) && sameHandover &&

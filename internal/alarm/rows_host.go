@@ -59,13 +59,14 @@ func hostRows() []Row {
 			Follows: nil,
 			Grade:   GradeOwnCheck, Command: "rhid doctor",
 			English: Text{
-				Title:   "The host is not set up for VIPs",
-				Meaning: "A sysctl, the return route or a listener is unsuitable for VIPs, or a router redirects clients on this link.",
-				Advice:  "Correct the host's setting. `rhid doctor` on the node prints the command.",
+				Title: "The host is not set up for VIPs",
+				Meaning: "A sysctl, the return route or a listener is unsuitable for VIPs, a router redirects clients on this link, " +
+					"or another program has a VIP.",
+				Advice: "Correct the host's setting. `rhid doctor` on the node prints the command.",
 			},
 			Chinese: Text{
 				Title:   "主机设置",
-				Meaning: "某个 sysctl、回程路由或监听不适合承载 VIP，或路由器在本链路上向客户端发送重定向。",
+				Meaning: "某个 sysctl、回程路由或监听不适合承载 VIP，路由器在本链路上向客户端发送重定向，或 VIP 在其他程序手中。",
 				Advice:  "`rhid doctor` 会给出修正方法。",
 			},
 		},

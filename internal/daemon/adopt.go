@@ -48,7 +48,7 @@ func (l *loop) applyModel(m *model.Model, handOver ...failover.Regression) error
 	l.configureLatency(m)
 	l.backends = combined
 	l.hasOldVIPs = true
-	l.step(failover.Reloaded{Model: m}, failover.RegressionsApplied(handOver), l.observeReceivedRoutes())
+	l.step(failover.Reloaded{Model: m}, failover.RegressionsApplied(handOver), l.observeReceivedRoutes(), l.configureLANWatch())
 	return nil
 }
 

@@ -18,6 +18,7 @@ import (
 	"rhid/internal/config"
 	"rhid/internal/dns/latency"
 	"rhid/internal/gateways"
+	"rhid/internal/lanwatch"
 	"rhid/internal/pathprobe"
 	"rhid/internal/standbyprobe"
 	"rhid/internal/sys/beat"
@@ -79,6 +80,7 @@ type Daemon struct {
 	standby   *standbyprobe.Prober  // nil without path probes, and in a simulation
 	addresses *addressprobe.Prober  // nil without path probes, and in a simulation
 	gateways  *gateways.Tracker     // nil without BGP, and with replaced backends
+	lan       *lanwatch.Watcher     // nil with replaced backends
 	clients   Clients               // nil without path probes
 
 	journal       *events

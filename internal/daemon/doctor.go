@@ -87,7 +87,7 @@ func (q *queries) Diagnose(ctx context.Context) (control.Diagnosis, error) {
 	}
 	unwatched := q.gatherUnwatched(ctx, cfg).Findings()
 	found := slices.Concat(q.system.examine(s.Model), result.Findings, shortages, unwatched, q.gatherPushedFiles(ctx).Findings(),
-		doctor.Configuration(cfg, self, q.file))
+		doctor.Configuration(cfg, self, q.file), doctor.OtherPrograms(&status, self))
 	result.Findings = doctor.Cluster(&status, cfg, found)
 	if s.Shadow != nil {
 		result.Findings = append(result.Findings, shadowFinding(self))

@@ -106,7 +106,7 @@ func (l *loop) run(ctx context.Context, stop, reload <-chan struct{}) error {
 	defer l.polls.Stop()
 	changed := l.d.changeSignals()
 	l.stalls = newStallDetector()
-	turn := func() { l.step(l.observeReceivedRoutes(), l.testClientWatch()) }
+	turn := func() { l.step(l.observeReceivedRoutes(), l.testClientWatch(), l.configureLANWatch()) }
 	for turn != nil {
 		l.d.turns.Add(1)
 		l.stalls.beginTurn()
@@ -156,6 +156,8 @@ func (l *loop) nextTurn(ctx context.Context, changed changeSignals, stop, reload
 		return func() { l.step(failover.StandbyTested(round)) }
 	case <-changed.receivedRoutes:
 		return func() { l.step(l.observeReceivedRoutes()) }
+	case <-changed.lan:
+		return func() { l.step(failover.LANObserved(l.d.lan.Signs())) }
 	case <-changed.bfd:
 		return func() { l.recordBFDChanges(time.Now()) }
 	case <-l.polls.C:
@@ -243,6 +245,7 @@ func (l *loop) applyEffects(effects failover.Effects, began time.Time) {
 		l.d.forwarder.Recount()
 	}
 	l.applyProbeEffects(&effects)
+	l.applyLANEffects(&effects)
 	if effects.State != nil && l.d.cluster != nil {
 		if err := l.d.cluster.PublishChanges(*effects.State, effects.ChangedServices); err != nil {
 			l.d.log.Error("publishing the local state failed", "error", err)

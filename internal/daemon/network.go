@@ -17,6 +17,7 @@ import (
 	"rhid/internal/config/model"
 	"rhid/internal/dns/feed"
 	"rhid/internal/gateways"
+	"rhid/internal/lanwatch"
 	"rhid/internal/pathprobe"
 	"rhid/internal/report"
 	"rhid/internal/sys/beat"
@@ -99,6 +100,8 @@ func (n hostNetwork) listenDNS(socket string) (*feed.Publisher, error) {
 func (n hostNetwork) attach(d *Daemon, m *model.Model, task taskStarter) {
 	task("notifications", d.notifications.run)
 	task("unlisted ports", d.watchListeners)
+	d.lan = lanwatch.New(n.log)
+	task("LAN", d.lan.Run)
 	if len(m.Kernel.Readback.From) > 0 {
 		task("OSPF origins", func(ctx context.Context) error { return d.watchOrigins(ctx, m.Kernel.Readback) })
 	}

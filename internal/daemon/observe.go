@@ -16,7 +16,7 @@ import (
 
 // changeSignals receive a value when a backend's state changes. Those of absent backends are nil.
 type changeSignals struct {
-	cluster, receivedRoutes, kernelRoutes, probes, addresses, clients, bfd <-chan struct{}
+	cluster, receivedRoutes, kernelRoutes, probes, addresses, clients, bfd, lan <-chan struct{}
 
 	standbyRounds <-chan standbyprobe.Round
 }
@@ -41,6 +41,9 @@ func (d *Daemon) changeSignals() changeSignals {
 	}
 	if d.standby != nil {
 		signals.standbyRounds = d.standby.Rounds()
+	}
+	if d.lan != nil {
+		signals.lan = d.lan.Changed()
 	}
 	if d.bfd != nil {
 		signals.bfd = d.bfd.Changes()

@@ -185,6 +185,6 @@ func shadowFinding(node string) control.Finding {
 	return control.Finding{
 		Severity: control.SeverityProblem, Code: "shadow", Node: node,
 		Evidence:   "the daemon runs in shadow mode: it announces nothing, and no session, route or path has been verified",
-		Correction: "rhid status # shows the agreement; docs/how-to/migration.md has the cutover",
+		Correction: "rhid status # shows the agreement; docs/getting-started/pilot.md has the cut-over",
 	}
 }

@@ -43,6 +43,7 @@ func (h *Host) Routine() []Finding {
 	}
 	h.checkReturnRoutes(&r)
 	h.checkSubnets(&r)
+	h.checkOtherProgram(&r)
 	h.checkEnumeratingServers(&r)
 	h.checkRedirects(&r)
 	return r.findings

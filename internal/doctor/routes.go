@@ -263,9 +263,11 @@ func (h *Host) checkSubnets(r *report) {
 	for s, vip := range h.eachVIP {
 		for i := range addresses {
 			if subnet := addresses[i].Prefix; subnet.Contains(vip.Addr()) && h.layout.OfLink(addresses[i].Link) == h.vrf {
-				r.warn("vip-in-subnet", fmt.Sprintf("ip route add %s via ROUTER # on each such host; better, move the VIP out of the subnet", vip),
-					"%s of service %s lies in %s on %s: hosts there look for it on the link instead of asking the router, and get no answer",
+				correction := fmt.Sprintf("ss -tn src %s dst %s # lists such clients; on each, run: ip route add %[1]s via ROUTER", vip, subnet.Masked())
+				r.warn("vip-in-subnet", correction,
+					"%s of service %s lies in %s on %s: clients in that subnet need a host route to it, because rhid does not answer for it on the link",
 					vip.Addr(), s.Name, subnet.Masked(), linkNames([]int{addresses[i].Link}))
+				break
 			}
 		}
 	}

@@ -55,6 +55,7 @@ func (e *Engine) conclude(s *service, d *services.Decision, views map[string]ser
 	if isCandidate {
 		e.publishService(s)
 		e.trackTroubles(s)
+		e.updateLANRequests(s)
 	}
 
 	// 8. Follow the progress of drains and drills, which may read the state that step 7 has just published.

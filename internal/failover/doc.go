@@ -54,6 +54,7 @@
 //	several_announcers.go  more than one announcer; site_scope.go has one election in each site
 //	ospf.go                routes without a MED; stale_lsa.go withdraws one without an OSPF neighbour
 //	foreign_routes.go      routes to a VIP that come from outside the cluster
+//	other_program.go       a VIP that keepalived or the like still has on a LAN
 //
 // Two files connect optional features:
 //

@@ -112,6 +112,8 @@ type Effects struct {
 	OpenPaths []cluster.ProbedSites
 	// WatchClients asks package clientwatch to start, change or stop watching the clients' traffic at some VIPs.
 	WatchClients map[netip.Prefix]clientwatch.Request
+	// AskLAN says for some VIPs whether to ask the LAN for another host that has them. See lanwatch.Watcher.SetAsking.
+	AskLAN map[netip.Prefix]bool
 	// Recount asks package forward to count this host's connections to the VIPs again, for `keep_connections`.
 	Recount bool
 	// RetestStandby asks for a round of standby probes soon.

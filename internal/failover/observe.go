@@ -51,7 +51,10 @@ func (s *service) observe(shared *surroundings) {
 	network := s.evidence.Update(s.ownRoute())
 
 	// 5. Conclude whether this node is or was out of contact, and must therefore wait for gossip, or leave its route unchanged.
+	// It also waits while another program serves the VIP.
 	s.updateContact()
+	s.updateOtherProgram()
+	s.contact.listens = s.contact.listens || s.otherProgram.waits
 
 	// 6. Start a hold-down if another node has taken over, and end a hold-down that would move the clients twice.
 	s.holdDownBehindUnheardAnnouncer(missed)
@@ -156,6 +159,7 @@ func (s *service) updateFitness(network evidence.Summary, shared *surroundings) 
 	if s.attempts.AwaitsProbes {
 		state.Impair(services.Reason{Code: services.CodeFailback, Evidence: "fail-back waits until the service probes pass again"})
 	}
+	s.describeOtherProgram(&state)
 	s.withholdFitness(&state)
 	s.returnBehindSuccessor(state.Fitness)
 	s.doubtServers(&state)

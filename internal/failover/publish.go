@@ -91,6 +91,7 @@ func (s *service) published(phase Phase) cluster.ServiceState {
 		NeverFailed: s.state.Code == services.CodeFailback && s.fitness.HasNeverFailed(),
 		NoListener:  s.listeners.missing,
 		Listens:     s.listeners.allListen,
+		Owner:       s.otherProgram.owner,
 	}
 	if state.NoListener == nil && !state.Listens {
 		state.NoListener = s.spotChecks.ClosedPorts()

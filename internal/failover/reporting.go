@@ -25,13 +25,15 @@ import (
 
 // trackAlarms updates the alarms that follow from the plan and the probes.
 func (e *Engine) trackAlarms(s *service) {
+	isLeft := s.isLeftToOtherProgram()
+	s.view.TrackSince(&s.alarms.OtherProgramSince, isLeft)
 	current := s.status(e.drills)
 	own := cluster.ServiceState{State: s.state, Clients: s.clients.published.Evidence, SpotChecks: s.spotChecks.Published()}
 	own.LANFault = s.evidence.LANFault()
 	s.alarms.TrackSymptoms(&s.view, &own, s.evidence.OwnPaths)
 	s.alarms.TrackPartialLoss(&s.view)
 	s.alarms.TrackBehindProxy(&s.view)
-	s.alarms.TrackShortage(&s.view, &current, e.ready && !s.mayBeServedUnheard(e.network))
+	s.alarms.TrackShortage(&s.view, &current, e.ready && !s.mayBeServedUnheard(e.network) && !isLeft)
 	s.alarms.TrackRedundancy(&s.view, &s.plan, s.health.UnderMaintenance)
 	if !s.view.Remote {
 		s.alarms.TrackFailover(&s.view, &s.plan, s.ownState().Tentative, e.drills.Failed)
@@ -52,6 +54,11 @@ func (s *service) trackDowntime(network *observed.Network) {
 		Disconnected:   s.export.Disconnected(),
 		ServesClients:  s.servesClients(),
 		ClientsConnect: s.clients.decision.Proven,
+	}
+	if !s.alarms.OtherProgramSince.IsZero() { // No route is due, as before the first announcement.
+		unannounced := *facts.Service
+		unannounced.FirstExportAt = time.Time{}
+		facts.Service = &unannounced
 	}
 	switch {
 	case facts.ProxyExited:
@@ -154,6 +161,7 @@ func (s *service) status(drills *drill.Runner) status.Service {
 	}
 	out.SteppedDownSince = s.alarms.SteppedDownSince
 	out.UndoneSince = s.alarms.UndoneSince
+	out.OtherProgramSince = s.alarms.OtherProgramSince
 	out.ClientsSince = s.alarms.ClientsSince
 	out.LANFaultAt = s.alarms.LANFaultAt
 	out.PartialLoss = s.alarms.PartialLoss

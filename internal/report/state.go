@@ -165,6 +165,8 @@ func (s *Snapshot) overallEvidence(r *Service, holders []control.Holder) (contro
 		return control.StateUnverified, control.BasisShadow
 	case s.isCutOff():
 		return control.StateUnverified, control.BasisCutOff
+	case !r.OtherProgramSince.IsZero():
+		return control.StateUnverified, control.BasisOtherProgram
 	case !slices.ContainsFunc(holders, control.Holder.Reached) && !s.isStillForwarded(r):
 		return unroutedEvidence(r)
 	case keepsFailedRoute(r) && mayBeServedByUnheardNode(r):

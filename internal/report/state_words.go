@@ -149,6 +149,8 @@ func gapTemplate(e *control.Evidence) string {
 		return "clients may go to a node that this one cannot hear"
 	case e.Basis == control.BasisCutOff:
 		return "this node is cut off"
+	case e.Basis == control.BasisOtherProgram:
+		return "another program has the VIP"
 	case e.Basis == control.BasisShadow:
 		return "shadow mode"
 	default:

@@ -247,3 +247,6 @@ func (f *causeFinder) isCutOff(isolated *Alarm) bool {
 	isLostAlone := func(i int) bool { return f.alarms[i].Cause != alarm.CauseSiteLost }
 	return (len(dead) > 1 && slices.ContainsFunc(dead, isLostAlone)) || len(f.find(AlarmNeighbourDown, "node "+f.node(isolated))) > 0
 }
+
+// HostOtherProgram is the code of doctor's finding, and begins the What of the host alarm, for a VIP that another program has on a LAN.
+const HostOtherProgram = "other-program"

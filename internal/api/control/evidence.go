@@ -110,6 +110,7 @@ const (
 	BasisSilentNode       Basis = "silent-node"       // the clients go to a node that gossip does not reach
 	BasisChanging         Basis = "changing"          // the active node is not known yet, or is being replaced
 	BasisCutOff           Basis = "cut-off"           // this node reaches neither a peer nor a router
+	BasisOtherProgram     Basis = "other-program"     // no node announces, and another program has the VIP on a LAN
 	BasisShadow           Basis = "shadow"            // the daemon runs in shadow mode
 )
 

@@ -58,6 +58,8 @@ type Service struct {
 	SteppedDownSince time.Time // when some node stepped down
 	UndoneSince      time.Time // when some node took the service back after a failed move
 
+	OtherProgramSince time.Time // since when no node announces, and another program has the VIP on a LAN
+
 	StillNeeded      []string // the drained nodes whose route the clients still need
 	StillNeededSince time.Time
 

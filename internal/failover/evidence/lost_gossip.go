@@ -129,3 +129,17 @@ func (s *Service) TakenOverUnheard() bool {
 	leadsToUnexpectedNode := func(p *observed.Path) bool { return len(p.Nodes) > 0 && !slices.ContainsFunc(p.Nodes, expected) }
 	return s.ReachesWorkingHost() && s.facts.AllPaths(leadsToUnexpectedNode)
 }
+
+// AnotherHostAnswers reports whether another host answers every service probe and echo request.
+func (s *Service) AnotherHostAnswers() bool {
+	answers := func(p *observed.Path) bool { return p.KnowsAllPorts() && p.PortsWork() && p.Service.Lost == 0 }
+	return len(s.view.VIPs()) > 0 && s.facts.AllPaths(answers)
+}
+
+// ReachesAnyNode reports whether some node answers the path probes.
+func (s *Service) ReachesAnyNode() bool {
+	return s.facts.AnyPath(func(p *observed.Path) bool { return len(p.Nodes) > 0 })
+}
+
+// HasLostPort reports whether a port has stopped answering this node's service probes.
+func (s *Service) HasLostPort() bool { return s.facts.AnyPath((*observed.Path).PortLost) }

@@ -27,6 +27,7 @@ const (
 	ImpairmentEnded
 	Unblocked
 	CutOffEnded
+	OtherProgramEnded
 )
 
 // describe returns what has happened, for the operator, and whether the same event may start a hold-down on other nodes at the same moment.
@@ -58,6 +59,8 @@ func (r HoldDownReason) describe() (event string, isShared bool) {
 		return "its standby probes pass again", true
 	case CutOffEnded:
 		return "its site was cut off", true
+	case OtherProgramEnded:
+		return "another program has given the VIP up", true
 	default:
 		return "", false
 	}

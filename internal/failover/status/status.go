@@ -57,6 +57,8 @@ type Service struct {
 	SteppedDownSince time.Time // when some node stepped down
 	UndoneSince      time.Time // when some node took the service back, because clients failed at its successor
 
+	OtherProgramSince time.Time // since when no node announces, and another program has the VIP on a LAN
+
 	PartialLoss PartialLoss
 	BehindProxy BehindProxy
 	Tried       []control.TriedPlace // the record of attempts

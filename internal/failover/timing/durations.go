@@ -245,3 +245,11 @@ const (
 	// MaxDrill is the length of the longest drill.
 	MaxDrill = 24 * time.Hour
 )
+
+// The waits around another program that has a VIP on the LAN.
+const (
+	// OwnerRelease is how long the LAN's last answer may be outdated, after a peer has said that its host no longer has the address.
+	OwnerRelease = time.Second
+	// OwnerMove is how long keepalived may take to move an address to another host.
+	OwnerMove = 10 * time.Second
+)

@@ -159,7 +159,7 @@ func (s *Script) act(verb string, a *action) {
 	case "reload", "reorder", "former-defaults":
 		s.reload(verb, a)
 	case "crash-unnoticed", "foreign-route", "pause", "freeze-host", "silence-link", "silence-line", "silence-uplink", "stall-router",
-		"reload-wrong-check":
+		"reload-wrong-check", "other-program":
 		s.actOnEngines(verb, a)
 	case "lose-gateway", "lose-lan-routes", "filter-at-gateways":
 		s.actOnLAN(verb, a)
@@ -309,6 +309,8 @@ func (s *Script) actOnEngines(verb string, a *action) {
 	case h == nil:
 	case verb == "pause", verb == "freeze-host":
 		a.during(func(on bool) { e.pause(h, verb == "freeze-host", on) })
+	case verb == "other-program":
+		a.during(func(on bool) { e.setOwner(h, on) })
 	case verb == "silence-link":
 		a.during(func(on bool) { w.SilenceLink(h, on) })
 	case !h.On:

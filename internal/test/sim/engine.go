@@ -131,7 +131,7 @@ func (e *engines) Start(h *Host) {
 	opts.OpenPaths = e.paths[h]
 	opts.StepDowns = e.stepDowns[h]
 	n.engine = failover.New(m, opts, w.now)
-	n.step(n.observeSessions()...)
+	n.step(append(n.observeSessions(), e.observeLAN(h))...)
 	n.tickProber()
 	n.scheduleStandbyRound(timing.StandbyRetest)
 	w.after(firstCheckDelay+w.jitter(), n.reportChecks)

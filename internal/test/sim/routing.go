@@ -307,7 +307,10 @@ func (v *VIP) followNextHops(router string, f flow) *Host {
 		if h := v.w.Host(next); h != nil {
 			return h
 		}
-		if next == "" || !v.w.joined(router, next) {
+		if next == "" {
+			return v.w.owner // by the route to its subnet
+		}
+		if !v.w.joined(router, next) {
 			return nil
 		}
 		router = next
@@ -337,7 +340,7 @@ func (v *VIP) arrival(router string, f flow) *Host { return v.accepting(v.delive
 
 // accepting returns the host if it accepts the VIP's packets, or nil.
 func (v *VIP) accepting(h *Host) *Host {
-	if h != nil && !h.BlackHoles.has(RouterDropsVIPs) && v.w.driver.HasVIP(h, v) {
+	if h != nil && !h.BlackHoles.has(RouterDropsVIPs) && (h == v.w.owner || v.w.driver.HasVIP(h, v)) {
 		return h
 	}
 	return nil

@@ -139,6 +139,8 @@ type World struct {
 	excusedWaits          []ExcusedWait
 	tracedMoves           []tracedMove
 	log                   []string
+
+	owner *Host // where another program has the VIPs; nil for nowhere
 }
 
 // Host is a machine, with the faults that outlast its daemon.

@@ -5,7 +5,6 @@ package migration
 import (
 	"fmt"
 	"net/http"
-	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -53,9 +52,9 @@ func TestFromKeepalived(t *testing.T) {
 		n.WriteFile("/etc/vrrp.conf", files[i])
 		keepalived = append(keepalived, startKeepalived(n))
 	}
-	config := p.importFiles("keepalived", files, "--router", "10.1.0.1", "--router-asn", "65000", "--asn", "65010")
-	oldClient := p.startClient(vrrpVIP)
-	p.waitServed(oldClient, p.lb1)
+	p.importFiles("keepalived", files, "--router", "10.1.0.1", "--router-asn", "65000", "--asn", "65010")
+	client := p.startClient(vrrpVIP)
+	p.waitServed(client, p.lb1)
 
 	before := p.network()
 	p.startShadows()
@@ -71,36 +70,43 @@ func TestFromKeepalived(t *testing.T) {
 	p.wantNetwork(before)
 	p.forceDisagreement()
 
-	// The cutover. The old VIP keeps working until keepalived is stopped.
-	p.waitServed(oldClient, p.lb2)
-	oldClient.Reset()
-	p.install(strings.ReplaceAll(config, vrrpVIP, routedVIP))
+	// The cut-over. keepalived has the VIP on lb2, although the takeover order prefers lb1.
+	p.waitServed(client, p.lb2)
+	client.Reset()
+	terminals := p.Node("client").StartTerminals(vrrpVIP+port, lab.TerminalOptions{Held: 4, RequestEvery: 100 * time.Millisecond})
 	p.addRhidToRouter()
 	for _, n := range p.Hosts {
 		p.goLive(n)
 	}
-	newClient := p.startClient(routedVIP)
-	p.waitServed(newClient, p.lb1)
-	p.waitStandby(p.lb1)
+	p.Await("a verified service", patience, func(s control.Status) bool { return s.Services[0].State == control.StateUp }, p.lb1)
 	if status := p.MustStatus(p.lb1); status.Shadow != nil || len(status.Cluster.Intents) > 0 {
 		t.Errorf("the live node has kept something of its shadow: %+v, %+v", status.Shadow, status.Cluster.Intents)
 	}
-	newClient.Reset()
-	p.wantOutput(p.lb1, "rhid drain node:lb1 --wait 30s", true, "safe to stop")
-	p.waitServed(newClient, p.lb2)
-	p.lb1.Rhid("undrain", "node:lb1")
-	if result := oldClient.Stop(); result.Failed > 0 {
-		t.Errorf("clients of the old VIP: %+v", result)
-	}
 	for _, process := range keepalived {
-		process.Signal(syscall.SIGTERM)
-		if err := process.Wait(patience); err != nil {
-			t.Error(err)
-		}
+		p.stop(process)
 	}
-	p.waitServed(newClient, p.lb2)
-	if result := newClient.Stop(); result.Failed > 0 {
-		t.Errorf("clients of the new VIP: %+v", result)
+	p.wantRouteToStay(vrrpVIP+"/32", 5*time.Second)
+	p.waitServed(client, p.lb2)
+	if result, held := client.Stop(), terminals.Stop(); result.Failed > 0 || result.Who["lb1"] > 0 || held.Losses() > 0 {
+		t.Errorf("new connections: %+v; terminals: %v", result, held)
+	}
+}
+
+func (p *pair) stop(process *lab.Proc) {
+	p.t.Helper()
+	process.Signal(syscall.SIGTERM)
+	if err := process.Wait(patience); err != nil {
+		p.t.Error(err)
+	}
+}
+
+// wantRouteToStay expects the router's route to a VIP to stay as it is for a while, or to stay absent.
+func (p *pair) wantRouteToStay(vip string, d time.Duration) {
+	p.t.Helper()
+	route := func() string { return p.Node("router").Must("ip", "route", "show", vip) }
+	before := route()
+	if _, changed := lab.Poll(d, func() bool { return route() != before }); changed {
+		p.t.Errorf("the route to %s has changed from %q to %q", vip, before, route())
 	}
 }
 
