@@ -76,7 +76,7 @@ func TestTranslationsAgree(t *testing.T) {
 	for page, untranslated := range map[string]*regexp.Regexp{
 		"README": examples, "docs/getting-started/start": examples, "docs/getting-started/production": examples,
 		"docs/getting-started/how-it-works": examples, "docs/getting-started/two-data-centres": examples,
-		"docs/reference/alarms": alarms,
+		"docs/getting-started/pilot": examples, "docs/reference/alarms": alarms,
 	} {
 		english := untranslated.FindAllString(testfile.Read(t, testfile.Root(t), page+".md"), -1)
 		chinese := untranslated.FindAllString(testfile.Read(t, testfile.Root(t), page+".zh.md"), -1)

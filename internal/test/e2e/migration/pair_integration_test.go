@@ -1,6 +1,6 @@
 //go:build integration
 
-// Package migration follows docs/how-to/migration.md with the real keepalived, ExaBGP and FRR.
+// Package migration follows docs/getting-started/pilot.md and docs/how-to/migration.md with the real keepalived, ExaBGP and FRR.
 package migration
 
 import (
