@@ -263,7 +263,7 @@ func (h *Host) checkSubnets(r *report) {
 	for s, vip := range h.eachVIP {
 		for i := range addresses {
 			if subnet := addresses[i].Prefix; subnet.Contains(vip.Addr()) && h.layout.OfLink(addresses[i].Link) == h.vrf {
-				correction := fmt.Sprintf("ss -tn src %s dst %s # lists such clients; on each, run: ip route add %[1]s via ROUTER", vip, subnet.Masked())
+				correction := fmt.Sprintf("ss -tn src %s dst %s # on each such client, run: ip route add %[1]s via ROUTER", vip, subnet.Masked())
 				r.warn("vip-in-subnet", correction,
 					"%s of service %s lies in %s on %s: clients in that subnet need a host route to it, because rhid does not answer for it on the link",
 					vip.Addr(), s.Name, subnet.Masked(), linkNames([]int{addresses[i].Link}))

@@ -16,7 +16,7 @@ func (s *Service) UpdateProbeRate(own *Own, plan *services.Decision, ownDoubted 
 	switch {
 	case own.Handover.IsGuarded():
 		rate = pathprobe.Urgent
-	case !own.Act.Announcing() && !s.anyPeerMayAnnounce():
+	case !own.Act.Announcing() && !s.anyPeerMayAnnounce() && !own.AwaitsOwner:
 		rate = pathprobe.Off
 	case (ownDoubted || s.anyRouteIsInDoubt(plan)) && s.view.Within(s.facts.ChangedAt, timing.FastProbing):
 		rate = pathprobe.Fast

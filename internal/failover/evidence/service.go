@@ -66,6 +66,9 @@ type Own struct {
 	FellSilent    bool      // Some of this node's terminals were busy, and have stopped sending.
 	Disconnected  bool      // This node has no BGP session and no OSPF neighbour.
 	SteppedDown   bool
+
+	// AwaitsOwner means that another program has the VIP on another host, so the service probes go on even if no node announces.
+	AwaitsOwner bool
 }
 
 // judge combines a Service with the state of this node's own route. The rules that need both are its methods.

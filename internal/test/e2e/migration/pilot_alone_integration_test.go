@@ -11,7 +11,7 @@ import (
 	"rhid/internal/test/lab"
 )
 
-// The README's figures are means. Each bound is the worst phase of the timers behind that mean, and 0.2 s for the machine.
+// The README's figures are means. Each bound is the worst phase of the timers behind that mean, and 0.2 s for FRR and the machine.
 func TestFaultsAfterThePilot(t *testing.T) {
 	p := startPilot(t, "lb-1", "lb-2")
 	p.cutOver()
