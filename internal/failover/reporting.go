@@ -48,17 +48,13 @@ func (e *Engine) trackAlarms(s *service) {
 func (s *service) trackDowntime(network *observed.Network) {
 	facts := downtime.Facts{
 		Service: s.evidence.Facts(), Network: network,
-		ProxyExited:    s.health.Exit != "",
-		LacksServers:   s.health.OnBackups() || s.servers.areLost,
-		DoubtsServers:  s.health.ServersFailing(),
-		Disconnected:   s.export.Disconnected(),
-		ServesClients:  s.servesClients(),
-		ClientsConnect: s.clients.decision.Proven,
-	}
-	if !s.alarms.OtherProgramSince.IsZero() { // No route is due, as before the first announcement.
-		unannounced := *facts.Service
-		unannounced.FirstExportAt = time.Time{}
-		facts.Service = &unannounced
+		ProxyExited:        s.health.Exit != "",
+		LacksServers:       s.health.OnBackups() || s.servers.areLost,
+		DoubtsServers:      s.health.ServersFailing(),
+		Disconnected:       s.export.Disconnected(),
+		ServesClients:      s.servesClients(),
+		ClientsConnect:     s.clients.decision.Proven,
+		OtherProgramServes: !s.alarms.OtherProgramSince.IsZero(),
 	}
 	switch {
 	case facts.ProxyExited:

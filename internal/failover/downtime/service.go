@@ -32,6 +32,8 @@ type Facts struct {
 	Disconnected   bool // This node has no BGP session and no OSPF neighbour.
 	ServesClients  bool // This node's clients are served or quiet, although probes are lost.
 	ClientsConnect bool // As before, and new connections prove it.
+
+	OtherProgramServes bool // keepalived still has the VIP, so no route is due.
 }
 
 // Service is the account of one service, with the state of its signs. The zero value has no downtime.
@@ -61,7 +63,8 @@ func (s *Service) Update(v *view.Service, in *Facts) {
 		s.account.add(period{s.updatedAt, v.Now})
 	}
 	routes := surveyRoutes(v, in)
-	isDue := !in.Service.FirstExportAt.IsZero() && !v.DrainedEverywhere() && (!routes.allAreUnhealthy || !isUnderMaintenance(v))
+	hasBegun := !in.Service.FirstExportAt.IsZero() && !in.OtherProgramServes
+	isDue := hasBegun && !v.DrainedEverywhere() && (!routes.allAreUnhealthy || !isUnderMaintenance(v))
 	lacksRoute := isDue && routes.allAreUnhealthy
 	s.shared.collect(v, &s.account)
 	// The nodes' verdicts outlast a brief outage, whose end the probes have measured.

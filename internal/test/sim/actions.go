@@ -133,14 +133,8 @@ func (s *Script) act(verb string, a *action) {
 	switch w := s.World; verb {
 	case "wait":
 		w.Advance(a.duration())
-	case "report":
-		if s.recorder != nil {
-			s.recorder.recordReports()
-		}
-	case "outages":
-		if s.recorder != nil {
-			s.recorder.recordJournaledOutages()
-		}
+	case "report", "outages":
+		s.record(verb)
 	case "drain", "freeze", "failback", "forget-paths":
 		a.check(w.Override(Override{Kind: verb, Subject: a.next(), Clear: !a.on}))
 	case "switch":
@@ -358,5 +352,16 @@ func (s *Script) reload(verb string, a *action) {
 		load(former, a.hosts())
 	default:
 		a.check(w.reloadUnchanged(a.hosts()))
+	}
+}
+
+// record adds what the nodes say to the output, if the script has one.
+func (s *Script) record(verb string) {
+	switch {
+	case s.recorder == nil:
+	case verb == "report":
+		s.recorder.recordReports()
+	default:
+		s.recorder.recordJournaledOutages()
 	}
 }
