@@ -211,6 +211,10 @@ func (d *deployment) loseHost() {
 	d.replaceHost(node)
 	d.Lab.Unblackhole(node + ":eth1")
 	d.Lab.Unblackhole(node + ":eth2")
+	d.Lab.WaitFor("the new host to accept a login", faultWait, func() bool { // An ARP request may just have gone unanswered.
+		_, err := d.Run(d.Desk, "ssh "+node+" true")
+		return err == nil
+	})
 	d.follow(restore)
 	d.Must(d.Desk, d.push())
 	d.failBack()
