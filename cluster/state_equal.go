@@ -6,17 +6,20 @@ import "slices"
 func SameServiceState(s, o ServiceState) bool {
 	sameExport := s.Places == o.Places && s.Of == o.Of && s.Sent == o.Sent && s.Left == o.Left &&
 		s.Refused == o.Refused && s.Undelivered == o.Undelivered && s.ContinuesLSAs == o.ContinuesLSAs
-	sameEvidence := slices.Equal(s.Misses, o.Misses) && slices.EqualFunc(s.Paths, o.Paths, samePath) && s.Unprobed == o.Unprobed &&
-		s.LANFault == o.LANFault && s.ConntrackFull == o.ConntrackFull && s.LastOutage == o.LastOutage && s.Owner == o.Owner
 	sameHandover := s.Handover == o.Handover && s.Backup == o.Backup &&
 		s.HandoverDetail == o.HandoverDetail && s.HandoverSince.Equal(o.HandoverSince)
-	return sameFitness(&s, &o) && sameExport && sameEvidence && sameClients(&s, &o) && sameHandover &&
+	return sameFitness(&s, &o) && sameExport && sameEvidence(&s, &o) && sameClients(&s, &o) && sameHandover &&
 		sameForwarding(s.Forwarding, o.Forwarding)
 }
 
 func sameFitness(s, o *ServiceState) bool {
 	return s.State == o.State && s.Maintenance == o.Maintenance && s.NeverFailed == o.NeverFailed && s.ProxyDown == o.ProxyDown &&
 		s.UnsteadyServers == o.UnsteadyServers && sameAttempt(s.LastAttempt(), o.LastAttempt()) && slices.Equal(s.FailedPorts, o.FailedPorts)
+}
+
+func sameEvidence(s, o *ServiceState) bool {
+	return slices.Equal(s.Misses, o.Misses) && slices.EqualFunc(s.Paths, o.Paths, samePath) && s.Unprobed == o.Unprobed &&
+		s.LANFault == o.LANFault && s.ConntrackFull == o.ConntrackFull && s.LastOutage == o.LastOutage && s.Owner == o.Owner
 }
 
 func sameClients(s, o *ServiceState) bool {
