@@ -8,7 +8,8 @@ type Recovery struct {
 	// ProxyExit is the outage when the proxy's process exits. It is left out unless a health check has watch_exit.
 	ProxyExit Outage `json:"proxy_exit,omitzero"`
 	// RefusingServers and SilentServers are the outages when the last server behind a proxy refuses connections, or goes silent.
-	// They include the proxy's own time to notice, which is assumed. They are left out unless a health check asks HAProxy.
+	// They include the proxy's own time to notice, which is assumed. They are left out unless a health check asks HAProxy,
+	// and the service has a second site: the proxies of one site share their servers.
 	RefusingServers Outage `json:"refusing_servers,omitzero"`
 	SilentServers   Outage `json:"silent_servers,omitzero"`
 	// AfterMoveMS is how much longer either outage can last just after another move, in milliseconds. It is 0 without OSPF.

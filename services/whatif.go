@@ -200,6 +200,8 @@ type Effect struct {
 
 	// LacksPorts means that the service moves and lists no port, so those bounds of [NetworkOutages] that need service probes do not hold.
 	LacksPorts bool `json:"lacks_ports,omitempty"`
+	// InOneSite means that the service moves, and that all its nodes are in one site. No move then cures a fault of that site or its routers.
+	InOneSite bool `json:"in_one_site,omitempty"`
 
 	Blocked []string `json:"blocked,omitempty"` // a sentence for each node of After that standby probes have found blocked
 	NoRoom  []string `json:"no_room,omitempty"` // a sentence for each limit of HAProxy that the moves would reach
@@ -230,8 +232,9 @@ type Outlook struct {
 // NetworkOutages are the longest waits of a client after one fault that only the probes notice, in milliseconds. They are all 0 if path
 // probes are off.
 type NetworkOutages struct {
-	BlackHoleMS     int64 `json:"black_hole_ms"`     // also a refused route, lost flows or a lost site
-	StalledRouterMS int64 `json:"stalled_router_ms"` // a router or gateway forwards nothing
+	BlackHoleMS int64 `json:"black_hole_ms"` // also a refused route, lost flows or, with a second site, a lost site
+	// StalledRouterMS is for a router or gateway that forwards nothing. It is 0 if no service that moves has nodes in a second site.
+	StalledRouterMS int64 `json:"stalled_router_ms"`
 	// IntermittentMS is for the gaps of a fault that comes and goes, a fault of a single port, and one at the last node of a site.
 	IntermittentMS int64 `json:"intermittent_ms"`
 }

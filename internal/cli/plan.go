@@ -11,7 +11,6 @@ import (
 	"rhid/internal/config"
 	"rhid/internal/dns/steering"
 	"rhid/internal/doctor"
-	"rhid/internal/sys/prose"
 	"rhid/services"
 )
 
@@ -26,7 +25,8 @@ group:NAME@NODE, or group:NAME for a group where it is active now;
 several fail together. --each goes through all nodes or sites, one after the
 other. With --config the plan is made from the file alone, with every node healthy;
 otherwise from the state of the cluster as the daemon knows it. For each service that
-moves it estimates how long clients would wait.
+moves it estimates how long clients would wait, and names the faults that no move
+can cure with its nodes.
 
 The exit status is 1 if a service or a DNS name would be lost, or a node would be
 over its capacity. It is also 1 if a service would move to a standby that standby
@@ -172,7 +172,9 @@ func printEachOutlook(p page, all []services.Outlook, harmful []string) {
 	var network *services.NetworkOutages
 	for _, o := range all {
 		effects = append(effects, o.Services...)
-		network = cmp.Or(network, o.Network)
+		if o.Network != nil && (network == nil || o.Network.StalledRouterMS > 0) {
+			network = o.Network
+		}
 		printOutlook(p, keepChanges(o))
 	}
 	printOutageEstimates(p, effects)
@@ -262,100 +264,6 @@ func printStrandedFamilies(w page, effects []services.NameEffect) {
 				e.Name, family.Type, strings.Join(family.Sites, ", "))
 		}
 	}
-}
-
-// printOutageEstimates shows each distinct estimate of the outage once, with the services that it applies to. Estimates that
-// differ only in the name of their health check count as one, unless the output is wide.
-func printOutageEstimates(w page, effects []services.Effect) {
-	type estimate struct {
-		services.Recovery
-
-		names []string
-	}
-	var estimates []*estimate
-	byTimers := map[services.Recovery]*estimate{}
-	for _, e := range effects {
-		if e.Recovery == nil {
-			continue
-		}
-		timers := *e.Recovery
-		if !w.wide() {
-			_, caveat, _ := strings.Cut(timers.FailedCheck.DetectedBy, "; ")
-			timers.FailedCheck.DetectedBy = "each service's health check" + prefixed("; ", caveat)
-		}
-		shared := byTimers[timers]
-		if shared == nil {
-			shared = &estimate{Recovery: *e.Recovery}
-			byTimers[timers] = shared
-			estimates = append(estimates, shared)
-		}
-		if shared.Recovery != *e.Recovery {
-			shared.Recovery = timers
-		}
-		if !slices.Contains(shared.names, e.Service) {
-			shared.names = append(shared.names, e.Service)
-		}
-	}
-	for _, shared := range estimates {
-		w.say("expected outage of %s at a client:", prose.List(shared.names, maxListedRows))
-		if shared.ProxyExit == (services.Outage{}) {
-			printOutage(w, "failed health check", shared.FailedCheck)
-		} else {
-			printOutage(w, "proxy exits", shared.ProxyExit)
-			printOutage(w, "hung proxy or failed health check", shared.FailedCheck)
-		}
-		if silent := shared.SilentServers; silent != (services.Outage{}) {
-			w.say("  servers fail: up to %.1f s if they refuse connections and %.1f s if they go silent, noticed by %s%s",
-				float64(shared.RefusingServers.TotalMS)/1000, float64(silent.TotalMS)/1000,
-				silent.DetectedBy, prefixed("; to shorten it: ", silent.Advice))
-		}
-		printOutage(w, "silent host", shared.SilentHost)
-		if shared.AfterMoveMS > 0 {
-			w.say("  just after another move: up to %.1f s more, because OSPF routers drop an update that follows sooner (kernel.spacing)",
-				float64(shared.AfterMoveMS)/1000)
-			w.say("  not included: the routers' own SPF delay, up to 10 s if they drop an LSA, and up to 20 s if FRR rejects a route " +
-				"that returns within a minute from a host with FRR before 8.4, without read-back, or after a reboot; " +
-				"faster timers on the routers shorten these")
-		}
-	}
-}
-
-func printNetworkOutages(w page, n *services.NetworkOutages, effects []services.Effect) {
-	switch {
-	case n == nil:
-		return
-	case *n == services.NetworkOutages{}:
-		w.say("cluster.path_probes is off, so a black hole or a refused route lasts until you act")
-		return
-	}
-	w.say("expected outage after a fault of the network, which the probes notice:")
-	var withoutPorts []string
-	someListPorts := false
-	for i := range effects {
-		e := &effects[i]
-		someListPorts = someListPorts || (e.Recovery != nil && !e.LacksPorts)
-		if e.LacksPorts && !slices.Contains(withoutPorts, e.Service) {
-			withoutPorts = append(withoutPorts, e.Service)
-		}
-	}
-	blackHole := "black hole, refused route, lost flows or lost site"
-	intermittent := "intermittent fault, or one at one port or a site's last node"
-	if withoutPorts != nil && !someListPorts {
-		blackHole = "black hole, refused route or lost site"
-		intermittent = "intermittent fault"
-	}
-	w.say("  %s: up to %.1f s", blackHole, float64(n.BlackHoleMS)/1000)
-	w.say("  router or gateway that forwards nothing: up to %.1f s", float64(n.StalledRouterMS)/1000)
-	w.say("  %s: up to %.1f s", intermittent, float64(n.IntermittentMS)/1000)
-	if withoutPorts != nil {
-		w.say("  no ports or udp_ports are listed for %s: there, lost flows and a fault at one port or a site's last node last until you act",
-			prose.List(withoutPorts, maxListedRows))
-	}
-	w.say("  a fault that no move cures, or that no node sees, lasts until you act")
-}
-
-func printOutage(w page, fault string, o services.Outage) {
-	w.say("  %s: up to %.1f s, noticed by %s%s", fault, float64(o.TotalMS)/1000, o.DetectedBy, prefixed("; to shorten it: ", o.Advice))
 }
 
 func listOrDash(names []string) string { return cmp.Or(strings.Join(names, ", "), "-") }

@@ -65,12 +65,17 @@ func (c *Config) EstimateOutages(s *Service, from, to string) services.Recovery 
 	if slices.ContainsFunc(c.Leaves(s), Leaf.WatchesExit) {
 		r.ProxyExit = newOutage(0, "watch_exit", "")
 	}
-	r.RefusingServers, r.SilentServers = c.failedServersOutages(s)
+	if c.hasSecondSite(s) {
+		r.RefusingServers, r.SilentServers = c.failedServersOutages(s)
+	}
 	if s.HasVia(ViaKernel) && !s.DNSOnly() { // A node that has just changed its route may not change it again yet.
 		r.AfterMoveMS = c.Kernel.Spacing.Milliseconds()
 	}
 	return r
 }
+
+// hasSecondSite reports whether a service can leave a site whose servers or routers have failed.
+func (c *Config) hasSecondSite(s *Service) bool { return len(c.SitesOf(s)) > 1 }
 
 // WatchesExit reports whether the check has watch_exit.
 func (l Leaf) WatchesExit() bool {
@@ -95,8 +100,9 @@ func (c *Config) AddOutageEstimates(outlook *services.Outlook, unverified map[st
 		s := byName[e.Service]
 		e.Recovery = new(c.EstimateOutages(s, e.Before[left], e.After[0]))
 		e.LacksPorts = s.LacksPorts()
-		if !s.DNSOnly() {
-			outlook.Network = c.networkOutages()
+		e.InOneSite = !c.hasSecondSite(s)
+		if !s.DNSOnly() && (outlook.Network == nil || !e.InOneSite) {
+			outlook.Network = c.networkOutages(s)
 		}
 		if unverified[s.Name] || unverified[s.Of()] {
 			e.Recovery.SilentHost = c.SilentHostWithoutProbes(s, e.Before[left], e.After[0])
@@ -107,8 +113,8 @@ func (c *Config) AddOutageEstimates(outlook *services.Outlook, unverified map[st
 	}
 }
 
-// networkOutages has the bounds of docs/getting-started/failures.md.
-func (c *Config) networkOutages() *services.NetworkOutages {
+// networkOutages has those bounds of docs/getting-started/failures.md that hold for a service.
+func (c *Config) networkOutages(s *Service) *services.NetworkOutages {
 	const (
 		takeover = 3 * time.Second // after a wait that precedes the failover
 		// quietPort is how long a port with rare clients may be silent before that counts as its failure.
@@ -120,11 +126,14 @@ func (c *Config) networkOutages() *services.NetworkOutages {
 		return &services.NetworkOutages{}
 	}
 	loss := c.Cluster.LossTime
-	return &services.NetworkOutages{
-		BlackHoleMS:     (loss + surveyTime).Milliseconds(),
-		StalledRouterMS: (2*loss + takeover).Milliseconds(),
-		IntermittentMS:  (max(10*loss, quietPort) + takeover).Milliseconds(),
+	outages := &services.NetworkOutages{
+		BlackHoleMS:    (loss + surveyTime).Milliseconds(),
+		IntermittentMS: (max(10*loss, quietPort) + takeover).Milliseconds(),
 	}
+	if c.hasSecondSite(s) {
+		outages.StalledRouterMS = (2*loss + takeover).Milliseconds()
+	}
+	return outages
 }
 
 // SilentHostWithoutProbes is the estimate for a service whose path probes get no answer.

@@ -95,7 +95,7 @@ func (c *Config) failedServersOutages(s *Service) (refusing, silent services.Out
 				checkTime = checks.ConfirmedInterval
 			}
 			checkTime += ServerSpread
-			by = "HAProxy; rhid cannot read its timers, and assumes those that rhid init writes since 0.10.0"
+			by = "HAProxy; rhid cannot read its timers, and assumes those that rhid init writes"
 			advice = ""
 		}
 		if s.DNSOnly() {
