@@ -13,12 +13,12 @@ import (
 	"rhid/internal/test/testfile"
 )
 
-// The commands in the changelog must give a file of 0.9.0 the settings of a new one, also if they are run twice.
+// The commands of the changelog and the upgrade page must give a file of 0.9.0 the settings of a new one, also if they are run twice.
 func TestChangelogCorrectsHAProxysTimers(t *testing.T) {
-	page := testfile.Read(t, testfile.Root(t), "CHANGELOG.md")
+	page := testfile.Read(t, testfile.Root(t), "docs/how-to/upgrading.md") + testfile.Read(t, testfile.Root(t), "CHANGELOG.md")
 	var script string
 	for _, command := range regexp.MustCompile(`(?s)lb-bj-1# (sed -i -e .*? haproxy\*\.cfg\n)`).FindAllStringSubmatch(page, -1) {
-		script = command[1] + script // The changelog has the oldest release last.
+		script = command[1] + script // The oldest release comes last.
 	}
 	_, _, files := initFiles(t, flagsWithoutServices+"--vip 10.255.0.10 --port 80 --haproxy 10.9.1.1:90,10.9.1.2:90")
 	dir := t.TempDir()
