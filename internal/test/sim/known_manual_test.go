@@ -2,42 +2,50 @@ package sim
 
 import (
 	"maps"
-	"os"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
+
+	"rhid/internal/test/testfile"
 )
 
-const failuresPage = "../../../docs/reference/failure-cases.md"
+const (
+	failuresPage = "../../../docs/getting-started/failures.md" // has the classes of limits
+	outagesPage  = "../../../maintainers/outages.md"           // has the cases of each class
+)
 
-// A lasting outage is an exception to the availability guarantee, so the manual must tell the operator about it.
+// A lasting outage is an exception to the availability guarantee, so the manual must tell the operator about its class.
 func TestManualNamesEveryLastingOutage(t *testing.T) {
 	named := readNamedOutages(t)
 	kinds := known.lastingOutages()
 	for _, kind := range slices.Sorted(maps.Keys(kinds)) {
 		if !named[kind] {
-			t.Errorf("the manual does not name the outage in %q: describe it in a table of %s, and add <!-- %s: %s --> to that row",
-				kinds[kind], failuresPage, LastingOutage, kind)
+			t.Errorf("no class of limits has the outage in %q: describe it in a table of %s, and add <!-- %s: %s --> to that row",
+				kinds[kind], outagesPage, LastingOutage, kind)
 		}
 	}
 	for _, kind := range slices.Sorted(maps.Keys(named)) {
 		if _, isKnown := kinds[kind]; !isKnown {
-			t.Errorf("%q is no longer a known lasting outage: remove its comment from %s, and correct the row", kind, failuresPage)
+			t.Errorf("%q is no longer a known lasting outage: remove its comment from %s, and correct the row", kind, outagesPage)
 		}
 	}
 }
 
-// readNamedOutages returns the kinds of lasting outage that have a comment in a table row of the manual.
+// readNamedOutages returns the kinds of lasting outage that have a comment in a table row. It also checks that the manual has each class.
 func readNamedOutages(t *testing.T) map[string]bool {
 	t.Helper()
-	page, err := os.ReadFile(failuresPage)
-	if err != nil {
-		t.Fatal(err)
+	manual := testfile.Read(t, ".", failuresPage)
+	page := testfile.Read(t, ".", outagesPage)
+	for _, class := range regexp.MustCompile(`(?m)^## (.+)`).FindAllStringSubmatch(page, -1) {
+		if !strings.Contains(manual, "\n### "+class[1]+"\n") {
+			t.Errorf("%s has the class %q, which %s lacks", outagesPage, class[1], failuresPage)
+		}
 	}
 	tableRow := regexp.MustCompile(`(?m)^\| .*`)
 	comment := regexp.MustCompile(`<!-- ` + string(LastingOutage) + `: (.+?) -->`)
 	named := map[string]bool{}
-	for _, row := range tableRow.FindAllString(string(page), -1) {
+	for _, row := range tableRow.FindAllString(page, -1) {
 		for _, match := range comment.FindAllStringSubmatch(row, -1) {
 			named[match[1]] = true
 		}
