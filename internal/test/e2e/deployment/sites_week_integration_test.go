@@ -16,7 +16,7 @@ import (
 const (
 	// backupServerWait is the longest wait of a client whose site's servers refuse, while those of the other site work.
 	backupServerWait = 1600 * time.Millisecond
-	// lastNodeWait is the wait in the table of docs/reference/failure-cases.md for the last node of a site.
+	// lastNodeWait is the longest wait that docs/reference/failure-cases.md gives for the last node of a site.
 	lastNodeWait = 15 * time.Second
 	// aloneTime lets a site's last node see new connections complete. It only begins to watch them when its site peer has gone.
 	aloneTime = 10 * time.Second
