@@ -60,7 +60,7 @@ func newAuditVerifyCmd() *cobra.Command {
 					p.say("Recovered from peers: %s in %s.", count(c.BackfilledRecords, "record"), count(c.BackfilledFiles, "file"))
 				}
 				if c.UnchainedFiles > 0 {
-					p.say("That hash does not cover the recovered files, because a release before 0.7.0 last wrote this journal.")
+					p.say("That hash does not cover the recovered files, because the journal does not list them yet.")
 				}
 			})
 			if err == nil && len(c.Problems) > 0 {

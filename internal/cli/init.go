@@ -20,7 +20,7 @@ import (
 )
 
 const initHelp = `Writes rhid.yaml, a gossip key, a BGP password and the configuration of each
-router. At a terminal it asks for what the flags leave out. It never overwrites
+router. Run by hand, it asks for what the flags leave out. It never overwrites
 a file.
 
 With --ospf frr or --ospf bird, the VIPs go into OSPF through that daemon on each

@@ -212,7 +212,7 @@ service has keep_connections. Then they stay on the drained node: --wait says ho
 many remain, and --wait-connections waits until they have closed.`,
 		Args: cobra.ExactArgs(1),
 	}
-	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "on a terminal, do not ask before a service is withdrawn, or goes to a blocked or full node")
+	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask before a service is withdrawn, or goes to a blocked or full node")
 	var a overrideFlags
 	cmd.Flags().DurationVar(&a.waitConnections, "wait-connections", 0, "after the routes have moved, wait this long for connections to close")
 	return a.command(cmd, true, subjects, func(args []string) (control.Intent, error) {

@@ -40,7 +40,7 @@ func TestScriptOfInitOnlyCallsRhid(t *testing.T) {
 	dir, _, _ := initFiles(t, ospfPairFlags+"--ospf frr")
 	var help bytes.Buffer
 	Run(Build{}, []string{"prepare-host", "--help"}, &help, &help)
-	for helpText, want := range map[string]string{help.String(): "prepare-host host 1.conf", "unknown command": "install rhid 0.9.0"} {
+	for helpText, want := range map[string]string{help.String(): "prepare-host host 1.conf", "unknown command": "install or upgrade"} {
 		const standIn = "#!/bin/sh\nif [ \"$2\" = --help ]; then echo \"$HELP\"; else echo \"$1\" \"$2\"; fi\n"
 		bin := t.TempDir()
 		if err := os.WriteFile(filepath.Join(bin, "rhid"), []byte(standIn), 0o700); err != nil {

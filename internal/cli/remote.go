@@ -30,7 +30,7 @@ type remoteFlags struct {
 func (r *remoteFlags) add(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.StringVar(&r.command, "ssh", "ssh", "the ssh `command` and its options, quoted as for a shell")
-	f.BoolVar(&r.sudo, "sudo", false, "run rhid on the nodes with sudo; at a terminal it asks for a password if sudo does")
+	f.BoolVar(&r.sudo, "sudo", false, "run rhid on the nodes with sudo; run by hand, it asks for a password if sudo does")
 	f.StringVar(&r.passwordFile, "sudo-password-file", "", "`file` with sudo's password, or - for standard input; it implies --sudo")
 	f.StringVar(&r.from, "from", "", "ask this `host` for the configuration; by default this one")
 }

@@ -42,7 +42,7 @@ const proveByDrill = "rhid status standbys # a drill proves what these probes ca
 
 // untestedCorrections has the corrections for the reasons that an operator can remove.
 var untestedCorrections = map[cluster.StandbyFinding]string{
-	readiness.Off:     "rhid status nodes # upgrade the standby, and see that its file turns off neither standby_probes nor path_probes",
+	readiness.Off:     "rhid status nodes # see that the standby's file turns off neither standby_probes nor path_probes",
 	readiness.NoPorts: "rhid rollout rhid.yaml --dry-run # after adding ports or udp_ports to the service",
 	readiness.AddressType: "iptables -I ufw-not-local -d VIPS -j RETURN # on each node, and in /etc/ufw/before.rules; " +
 		"without ufw, set vip.bind: always if no program on a standby is a client of the VIP",

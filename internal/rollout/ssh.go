@@ -191,7 +191,7 @@ func (s SSH) adviseOnStart(status int) string {
 		", and with requiretty also the line: Defaults!/usr/bin/rhid !requiretty"
 	switch {
 	case s.Sudo && status == statusSudoRefused && s.Password == nil:
-		return sudoNeeds + ". If sudo wants a password, run this at a terminal, or use --sudo-password-file"
+		return sudoNeeds + ". If sudo wants a password, run this in an interactive shell, or use --sudo-password-file"
 	case s.Sudo && status == statusSudoRefused:
 		return sudoNeeds
 	case s.Sudo && status == statusNotFound:

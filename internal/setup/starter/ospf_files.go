@@ -23,7 +23,7 @@ const hostScript = `#!/bin/sh
 #     sh prepare-host.sh host-NODE.conf
 # To see what it does, run rhid prepare-host --help, or add --print.
 if ! rhid prepare-host --help 2>/dev/null | grep -q -e --routes; then
-	echo "$(uname -n): install rhid 0.9.0 or later on this host first" >&2
+	echo "$(uname -n): install or upgrade rhid on this host first" >&2
 	exit 1
 fi
 exec rhid prepare-host "$@"

@@ -68,16 +68,11 @@ func validTargets(t *testing.T, root string, files []string) map[string]bool {
 	return valid
 }
 
-var namedAnchors = regexp.MustCompile(`<a id="([^"]+)">`)
-
-// anchors returns the link anchors of a page: its headings, and those that keep the links to earlier headings working.
+// anchors returns the link anchors of a page's headings.
 func anchors(markdown string) []string {
 	var all []string
 	for _, m := range headings.FindAllStringSubmatch(Fences.ReplaceAllString(markdown, ""), -1) {
 		all = append(all, strings.ReplaceAll(unslug.ReplaceAllString(strings.ToLower(m[1]), ""), " ", "-"))
-	}
-	for _, m := range namedAnchors.FindAllStringSubmatch(markdown, -1) {
-		all = append(all, m[1])
 	}
 	return all
 }

@@ -2,7 +2,9 @@ package doclinks
 
 import (
 	"os"
+	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -66,6 +68,34 @@ func TestIndexListsEveryPageOnce(t *testing.T) {
 		if page != index && !isImage && listed[page] != 1 {
 			t.Errorf("%s lists %s %d times, want once", index, page, listed[page])
 		}
+	}
+}
+
+// The manual describes today's product. The figures name the version that was measured.
+func TestOnlyTheUpgradePageNamesReleases(t *testing.T) {
+	release := regexp.MustCompile(`(?m)(?:^|[^\d.])(0\.\d+\.\d+)\.?(?:$|[^\d.])`)
+	for _, page := range append(testfile.List(t, testfile.Root(t), "docs"), "README.md", "README.zh.md", "SECURITY.md") {
+		if !strings.HasSuffix(page, ".md") || page == "docs/how-to/upgrading.md" || page == "docs/reference/figures.md" {
+			continue
+		}
+		for _, match := range release.FindAllStringSubmatch(testfile.Read(t, testfile.Root(t), page), -1) {
+			t.Errorf("%s names the release %s: that belongs on the upgrade page or in the changelog", page, match[1])
+		}
+	}
+}
+
+func TestMapNamesEveryPackage(t *testing.T) {
+	packageMap, _, _ := strings.Cut(testfile.Read(t, testfile.Root(t), "CONTRIBUTING.md"), "\n## Code path of a VIP")
+	words := regexp.MustCompile(`[\w-]+`).FindAllString(packageMap, -1)
+	missing := map[string]bool{}
+	for _, name := range sourceFiles(t) {
+		dir := filepath.Dir(name)
+		if strings.HasSuffix(name, ".go") && !strings.Contains(dir, "testdata") && !slices.Contains(words, filepath.Base(dir)) {
+			missing[dir] = true
+		}
+	}
+	for dir := range missing {
+		t.Errorf("the map at the top of CONTRIBUTING.md lacks the package %s", dir)
 	}
 }
 
