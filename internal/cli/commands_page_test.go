@@ -20,6 +20,7 @@ const commandsPageFile = "../../docs/reference/commands.md"
 const commandsPageHead = "# Commands\n\n" +
 	"<!-- Generated from the commands' help: go test ./internal/cli -run TestCommandsPage -update -->\n\n" +
 	"This page describes every command with its flags. On a host, `man rhid` and each command's `--help` do the same.\n" +
+	"For the completion of commands in your shell, see the help of the subcommand `completion`.\n" +
 	"The production deployment needs only the [essential commands](essentials.md), which are in **bold**. The others are optional.\n\n" +
 	"The exit status is 0 for success, and 1 if the command has failed or its answer is no.\n" +
 	"It is 2 for a wrong command line or configuration, and 3 if the daemon does not answer.\n"
@@ -43,7 +44,6 @@ func TestCommandsPage(t *testing.T) {
 
 // renderCommandsPage lists the commands by task, as the help does, and then describes them in the same order.
 func renderCommandsPage(root *cobra.Command, essential map[string]bool) string {
-	root.InitDefaultCompletionCmd()
 	var index, entries strings.Builder
 	for _, group := range append(root.Groups(), &cobra.Group{Title: "Other commands:"}) {
 		fmt.Fprintf(&index, "\n**%s**\n\n", group.Title)

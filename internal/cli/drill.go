@@ -29,7 +29,7 @@ func newDrillCmd() *cobra.Command {
 		Long: `Simulate a failure, measure the failover, and restore the services. Routes are
 really withdrawn, so clients see the same interruption as after a failed check.
 
-The drill ends by itself, even if this terminal or a node dies. Ctrl-C ends it
+The drill ends by itself, even if this command or a node dies. Ctrl-C ends it
 early. The command exits 1 if the drill was aborted or missed its RTO, if the
 standby did not serve every port to every site, or if a service did not return.
 With -o wide or --html, the report also has a timeline and each service's
