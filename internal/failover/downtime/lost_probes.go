@@ -57,9 +57,10 @@ func (s *Service) trackLoss(v *view.Service, in *Facts, isDue, isShown bool) {
 	if !in.Network.LinkFailedAt.IsZero() {
 		s.linkFailedAt = v.Now
 	}
-	if in.Disconnected {
+	if in.Disconnected || s.wasDisconnected {
 		s.disconnectedAt = v.Now
 	}
+	s.wasDisconnected = in.Disconnected
 	at := slices.IndexFunc(v.VIPs(), func(vip netip.Prefix) bool { return isLost(v, in, vip) })
 	if at < 0 || !isDue {
 		s.endLoss(v, in)

@@ -50,9 +50,11 @@ type Service struct {
 	loss           probeLoss
 	lastLossEnded  time.Time
 	linkFailedAt   time.Time // when this node's own link was last seen to fail
-	disconnectedAt time.Time // when this node last had no session with a router
 	cutOffSince    time.Time // since when another site that has a route answers no probe
 	cutOffEndedAt  time.Time
+
+	wasDisconnected bool
+	disconnectedAt  time.Time // when this node last had no session with a router
 }
 
 // Update adds the present state to the account, and journals the outages that this node has seen itself.
