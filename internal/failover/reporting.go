@@ -52,6 +52,7 @@ func (s *service) trackDowntime(network *observed.Network) {
 		LacksServers:       s.health.OnBackups() || s.servers.areLost,
 		DoubtsServers:      s.health.ServersFailing(),
 		Disconnected:       s.export.Disconnected(),
+		ReconnectedAt:      s.evidence.ReconnectedAt(),
 		ServesClients:      s.servesClients(),
 		ClientsConnect:     s.clients.decision.Proven,
 		OtherProgramServes: !s.alarms.OtherProgramSince.IsZero(),

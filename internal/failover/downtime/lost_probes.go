@@ -57,10 +57,6 @@ func (s *Service) trackLoss(v *view.Service, in *Facts, isDue, isShown bool) {
 	if !in.Network.LinkFailedAt.IsZero() {
 		s.linkFailedAt = v.Now
 	}
-	if in.Disconnected || s.wasDisconnected {
-		s.disconnectedAt = v.Now
-	}
-	s.wasDisconnected = in.Disconnected
 	at := slices.IndexFunc(v.VIPs(), func(vip netip.Prefix) bool { return isLost(v, in, vip) })
 	if at < 0 || !isDue {
 		s.endLoss(v, in)
@@ -77,6 +73,7 @@ func (s *Service) trackLoss(v *view.Service, in *Facts, isDue, isShown bool) {
 func (s *Service) beginLoss(v *view.Service, in *Facts) {
 	since := v.Now.Add(-min(lossTime(v), timing.LossNoticed))
 	announced := in.Service.AnnouncingSince
+	routersJustReturned := in.Disconnected || v.Within(in.ReconnectedAt, timing.LSAInterval)
 	s.loss = probeLoss{
 		since:    since,
 		hadRoute: !announced.IsZero() && announced.Before(since),
@@ -84,7 +81,7 @@ func (s *Service) beginLoss(v *view.Service, in *Facts) {
 		// A brief fault of the link may be over before the link's own probes show it.
 		lostLink: announced.IsZero() && v.Now.Sub(s.linkFailedAt) < timing.GapMemory,
 		// A site's routers return to its LAN before they return to the WAN. The other site's nodes know better what clients meet.
-		isHarmless: v.Now.Sub(s.disconnectedAt) < timing.LSAInterval && slices.ContainsFunc(v.Model.Conf.Order, v.Node.IsRemote),
+		isHarmless: routersJustReturned && slices.ContainsFunc(v.Model.Conf.Order, v.Node.IsRemote),
 	}
 }
 

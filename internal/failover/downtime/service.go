@@ -33,7 +33,8 @@ type Facts struct {
 	ServesClients  bool // This node's clients are served or quiet, although probes are lost.
 	ClientsConnect bool // As before, and new connections prove it.
 
-	OtherProgramServes bool // keepalived still has the VIP, so no route is due.
+	ReconnectedAt      time.Time // when Disconnected last ended
+	OtherProgramServes bool      // keepalived still has the VIP, so no route is due.
 }
 
 // Service is the account of one service, with the state of its signs. The zero value has no downtime.
@@ -52,9 +53,6 @@ type Service struct {
 	linkFailedAt   time.Time // when this node's own link was last seen to fail
 	cutOffSince    time.Time // since when another site that has a route answers no probe
 	cutOffEndedAt  time.Time
-
-	wasDisconnected bool
-	disconnectedAt  time.Time // when this node last had no session with a router
 }
 
 // Update adds the present state to the account, and journals the outages that this node has seen itself.

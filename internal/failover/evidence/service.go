@@ -228,6 +228,9 @@ func (s *Service) sharesRouters(node string) bool {
 	return s.usesBGP() && s.net.BGP.Shared[node] != nil
 }
 
+// ReconnectedAt returns when this node got a session with a router again. It is zero while the node has none, and if it never lacked one.
+func (s *Service) ReconnectedAt() time.Time { return s.reconnectedAt }
+
 // LinkDown reports whether no probe gets to this node's router any more.
 func (s *Service) LinkDown() bool { return s.net.OwnLinkDown() }
 
