@@ -78,8 +78,7 @@ control:
   monitor_socket: /run/rhid/monitor.sock
   # Members of this group may use `control.monitor_socket`. By default it is the daemon's own group.
   monitor_group: zabbix
-  # This starts an HTTP listener to which applications post their results for a report check. By default there is
-  # no such listener.
+  # This starts an HTTP listener to which applications post their results for a report check.
   report:
     # rhid listens on this IP address and port, such as `127.0.0.1:9151`. The address `self` stands for each node's
     # own. (required)
@@ -97,8 +96,7 @@ control:
     # Protect it, because false reports can take a service down on this node. (required)
     token_file: /etc/rhid/report.token
 
-# This section starts a read-only HTTP listener for Prometheus metrics and the status page. Without it, there is
-# no such listener.
+# This section starts a read-only HTTP listener for Prometheus metrics and the status page.
 web:
   # rhid listens on this IP address and port, such as `127.0.0.1:9151`. The address `self` stands for each node's
   # own. (required)
@@ -140,8 +138,7 @@ journal:
   # When the journal grows beyond this size, rhid deletes its oldest records. (default 256)
   max_megabytes: 256
 
-# Each entry is a receiver of alarms and events. One elected node sends for the whole cluster, so that a
-# receiver is not told the same by every node. By default there is no receiver.
+# Each entry is a receiver of alarms and events.
 notify:
   # Alarms and the journal refer to the receiver by this name, for example when a delivery fails. (required)
   - name: noc
@@ -259,7 +256,7 @@ bgp:
   track_gateways: true
 
 # This section starts a collector for the BGP Monitoring Protocol (RFC 7854), by which routers tell rhid which
-# routes they have accepted. Without it, there is no collector.
+# routes they have accepted.
 bmp:
   # The routers connect to this IP address and port, such as `0.0.0.0:11019`. (required)
   listen: "0.0.0.0:11019"
@@ -283,8 +280,9 @@ kernel:
   # With `next_hop: tier`, these numbers identify the next hops of rank 0, rank 1 and so on. The last one also
   # serves all further ranks. (default 10,100,200)
   tiers: [10, 100, 200]
-  # For IPv6 VIPs with `next_hop: tier`, name one dummy device for each of `kernel.tiers`. Create them yourself,
-  # as with `ip link add rhid-t0 up type dummy`. Without them, all ranks have the same IPv6 cost.
+  # For IPv6 VIPs with `next_hop: tier`, name one dummy device for each of `kernel.tiers`. `rhid prepare-host` has
+  # them created; otherwise use `ip link add rhid-t0 up type dummy`. Without them, all ranks have the same IPv6
+  # cost.
   tier_devices: [rhid-t0, rhid-t1, rhid-t2]
   # This lets rhid read the routing daemon's OSPF database, because a kernel route alone does not prove that the
   # VIP is advertised. A route then counts only once it is in that database.
@@ -385,8 +383,7 @@ stop:
 allow: [10.255.0.0/24, "fd00:255::/64"]
 
 # While this health check fails on a node, that node takes further services only if no better node is left. It
-# keeps those that it has, because the load would follow them. Name a check, write one in place, or compose
-# several with `all`, `any`, `at_least` or `score`.
+# keeps those that it has, because the load would follow them.
 overload: node-load
 
 # Each entry describes a data centre, with the routers and links that its nodes share.
@@ -528,8 +525,7 @@ sites:
       # Alarms and DNS answers refer to the link by this name. (required)
       - name: core
         # This health check tests the link. One that is written here runs every 300 ms by default, whereas a named one
-        # keeps its own interval. Name a check, write one in place, or compose several with `all`, `any`, `at_least` or
-        # `score`. (required)
+        # keeps its own interval. (required)
         check:
           # This selects what the check does, and which further keys it has. The index lists the types. (required)
           type: icmp
@@ -1570,8 +1566,7 @@ services:
       # default it counts at once.
       slow_start: 10s
     # This health check decides whether a node can serve the service. Let it test the node's own load balancer, or a
-    # dead one keeps its route. Name a check, write one in place, or compose several with `all`, `any`, `at_least`
-    # or `score`. (required)
+    # dead one keeps its route. (required)
     check:
       # The composition is up while all these members are up. Each member is the name of a check, or a further
       # composition.
@@ -1620,10 +1615,9 @@ services:
       # and routers that weight their routes (docs/how-to/groups.md). With 0, there are no steps.
       ramp: 0s
     # This decides what happens when the health check fails on every node. `withdraw` removes the route. `keep`
-    # leaves the last route in place at the worst rank, in case the check is wrong. That route moves only if its
-    # node's proxy exits or hangs, to a node whose proxy runs. `announce` also lets a failed node start to announce
-    # if no node does. The default is `withdraw` for a node without peers, and in a few other cases
-    # (docs/reference/failure-cases.md). (withdraw, keep, announce; default keep)
+    # leaves the last route in place at the worst rank, in case the check is wrong. `announce` also lets a failed
+    # node start to announce if no node does. The default is `withdraw` for a node without peers, and in a few other
+    # cases (docs/reference/failure-cases.md). (withdraw, keep, announce; default keep)
     all_down: keep
     # This keeps a node that fails again and again on standby, so that clients are not moved back and forth.
     damping:
@@ -1813,8 +1807,7 @@ dns:
     mmdb: ""
     # This says which column of `file` holds what, if rhid cannot tell from the headers.
     columns:
-      # This column holds the network as a prefix, a range or a single address. Give each column by its header, or by
-      # its number, counted from 1.
+      # This column holds the network as a prefix, a range or a single address.
       prefix: ip
       # This column holds the netmask or prefix length, if the `prefix` column has only an address.
       mask: netmask

@@ -18,8 +18,7 @@ type Config struct {
 	// This section sets up the unix sockets through which commands reach the daemon.
 	Control Control `yaml:"control"`
 
-	// This section starts a read-only HTTP listener for Prometheus metrics and the status page. Without it, there is no such
-	// listener.
+	// This section starts a read-only HTTP listener for Prometheus metrics and the status page.
 	Web *Web `yaml:"web"`
 
 	// This section sets how much the daemon logs, and in which form.
@@ -29,16 +28,15 @@ type Config struct {
 	// [`cluster.state_dir`](#clusterstate_dir).
 	Journal Journal `yaml:"journal"`
 
-	// Each entry is a receiver of alarms and events. One elected node sends for the whole cluster, so that a receiver is not told
-	// the same by every node. By default there is no receiver.
+	// Each entry is a receiver of alarms and events.
 	Notify []Notify `yaml:"notify"`
 
 	// This section configures the built-in BGP speaker. Its neighbours are listed in [`sites.routers`](#sitesrouters) and
 	// [`nodes.routers`](#nodesrouters).
 	BGP BGP `yaml:"bgp"`
 
-	// This section starts a collector for the BGP Monitoring Protocol (RFC 7854), by which routers tell rhid which routes they have
-	// accepted. Without it, there is no collector.
+	// This section starts a collector for the BGP Monitoring Protocol (RFC 7854), by which routers tell rhid which
+	// routes they have accepted.
 	BMP *BMP `yaml:"bmp"`
 
 	// This section applies to services with `via: [kernel]`. rhid installs their VIPs as kernel routes, which FRR or BIRD on the
@@ -56,9 +54,8 @@ type Config struct {
 	// list, this test is not made.
 	Allow []netip.Prefix `yaml:"allow"`
 
-	// While this health check fails on a node, that node takes further services only if no better node is left. It keeps those that
-	// it has, because the load would follow them. Name a check, write one in place, or compose several with `all`, `any`, `at_least`
-	// or `score`.
+	// While this health check fails on a node, that node takes further services only if no better node is left. It
+	// keeps those that it has, because the load would follow them.
 	Overload *CheckRef `yaml:"overload"`
 
 	// Each entry describes a data centre, with the routers and links that its nodes share.
@@ -190,8 +187,7 @@ type Control struct {
 	// Members of this group may use [`control.monitor_socket`](#controlmonitor_socket). By default it is the daemon's own group.
 	MonitorGroup string `yaml:"monitor_group"`
 
-	// This starts an HTTP listener to which applications post their results for a [report check](#report-check). By default there is
-	// no such listener.
+	// This starts an HTTP listener to which applications post their results for a [report check](#report-check).
 	Report *Report `yaml:"report"`
 }
 
@@ -331,8 +327,9 @@ type Kernel struct {
 	// ranks.
 	Tiers []int `yaml:"tiers" default:"10,100,200" min:"1" max:"254"`
 
-	// For IPv6 VIPs with `next_hop: tier`, name one dummy device for each of [`kernel.tiers`](#kerneltiers). Create them yourself,
-	// as with `ip link add rhid-t0 up type dummy`. Without them, all ranks have the same IPv6 cost.
+	// For IPv6 VIPs with `next_hop: tier`, name one dummy device for each of [`kernel.tiers`](#kerneltiers). `rhid
+	// prepare-host` has them created; otherwise use `ip link add rhid-t0 up type dummy`. Without them, all ranks have
+	// the same IPv6 cost.
 	TierDevices []string `yaml:"tier_devices"`
 
 	// This lets rhid read the routing daemon's OSPF database, because a kernel route alone does not prove that the VIP is
@@ -653,8 +650,8 @@ type Service struct {
 	// The health check runs against each of these servers, and the service is up while enough of them pass.
 	Servers *Servers `yaml:"servers"`
 
-	// This health check decides whether a node can serve the service. Let it test the node's own load balancer, or a dead one keeps
-	// its route. Name a check, write one in place, or compose several with `all`, `any`, `at_least` or `score`.
+	// This health check decides whether a node can serve the service. Let it test the node's own load balancer, or a
+	// dead one keeps its route.
 	Check CheckRef `yaml:"check" required:"true"`
 
 	// This decides what happens when the health check passes with a warning, such as high latency. `alarm` only reports it,
@@ -669,10 +666,10 @@ type Service struct {
 	// This says whether and when a recovered node takes the service back, which VRRP calls preemption.
 	Failback Failback `yaml:"failback"`
 
-	// This decides what happens when the health check fails on every node. `withdraw` removes the route. `keep` leaves the last
-	// route in place at the worst rank, in case the check is wrong. That route moves only if its node's proxy exits or hangs, to a node
-	// whose proxy runs. `announce` also lets a failed node start to announce if no node does. The default is `withdraw` for a node
-	// without peers, and [in a few other cases](failure-cases.md#every-node-fails).
+	// This decides what happens when the health check fails on every node. `withdraw` removes the route. `keep` leaves
+	// the last route in place at the worst rank, in case the check is wrong. `announce` also lets a failed node start
+	// to announce if no node does. The default is `withdraw` for a node without peers, and [in a few other
+	// cases](failure-cases.md#every-node-fails).
 	AllDown string `yaml:"all_down" default:"keep" former:"withdraw" enum:"withdraw,keep,announce"`
 
 	// This keeps a node that fails again and again on standby, so that clients are not moved back and forth.

@@ -53,8 +53,7 @@ type DNSClientFile struct {
 
 // DNSClientColumns names the columns of a CSV file, each by its header or by its number from 1.
 type DNSClientColumns struct {
-	// This column holds the network as a prefix, a range or a single address. Give each column by its header, or by its number,
-	// counted from 1.
+	// This column holds the network as a prefix, a range or a single address.
 	Prefix string `yaml:"prefix"`
 
 	// This column holds the netmask or prefix length, if the `prefix` column has only an address.

@@ -30,10 +30,7 @@ This page explains every key of [the configuration file](configuration.md). [ref
 A dot in a heading means that one key stands inside another. A structure that occurs in several places, such as a router, is described once.
 
 The production deployment uses only the [essential keys](essentials.md), whose sections are in **bold** in the index.
-All other keys are marked as optional.
-
-The *active node* of a service announces its virtual IP addresses (VIPs), and a *standby* can take over. A route's *rank* says how much
-the routers should prefer it, with 0 as the best. The [glossary](glossary.md) has the other terms.
+A key is optional unless it is marked as required. The [glossary](glossary.md) explains the terms.
 
 ## Index
 `
@@ -64,11 +61,12 @@ type keySection struct {
 	Path, Title   string
 	About         string
 
-	goType    reflect.Type
-	essential []string // the keys that the production deployment uses
+	goType      reflect.Type
+	description string   // of the key at Path
+	essential   []string // the keys that the production deployment uses
 }
 
-func (s *keySection) heading() string { return cmp.Or(s.Title, "Keys in "+s.Path) }
+func (s *keySection) heading() string { return cmp.Or(s.Title, "`"+s.Path+"`") }
 
 func (s *keySection) keyHeading(key string) string {
 	if s.Path != "" {
@@ -117,7 +115,7 @@ func newKeysPage(t *testing.T) *keysPage {
 		s := p.sections[i]
 		s.goType = reflect.TypeOf(check.New()).Elem()
 		s.Title = check.Name + " check"
-		s.About = fmt.Sprintf("The type `%s` %s. It has the keys of [every check](#check).", check.Name, check.Doc)
+		s.About = fmt.Sprintf("This type %s.", check.Doc)
 		findStructs(s.goType, structs)
 	}
 	for _, s := range p.sections {
@@ -205,7 +203,7 @@ func (p *keysPage) writeIndex() {
 	}
 	p.writeParagraph("**Sections:** " + strings.Join(sections, ",\n"))
 	p.writeParagraph("**Shared structures:** " + strings.Join(structures, ",\n"))
-	p.writeParagraph("**Check types:** " + strings.Join(checkTypes, ",\n"))
+	p.writeParagraph("**Check types,** which all have the keys of a [check](#check): " + strings.Join(checkTypes, ",\n"))
 }
 
 func (p *keysPage) writeParagraph(text string) { p.text.WriteString("\n" + text + "\n") }
@@ -221,25 +219,61 @@ func (p *keysPage) writeHeading(level, heading string) {
 
 func (p *keysPage) writeSection(s *keySection) {
 	p.writeHeading("##", s.heading())
-	p.writeParagraph(s.About)
+	if introduction := strings.TrimSpace(s.description + " " + s.About); introduction != "" {
+		p.writeParagraph(introduction)
+	} else {
+		p.t.Errorf("the section %s has no introduction", s.heading())
+	}
 	keys, shared := p.keysOf(s.goType)
 	if len(shared) > 0 {
 		p.writeParagraph("These keys apply here too: " + strings.Join(shared, ", ") + ".")
 	}
+	var plainKeys []strict.FieldInfo
+	var inner []string
 	for _, key := range keys {
+		if key.Required && len(s.essential) > 0 && !slices.Contains(s.essential, key.Name) {
+			p.t.Errorf("essentials.md lacks the required key %s", s.keyHeading(key.Name))
+		}
+		section := p.sectionOfKey(s, key)
+		if section == nil {
+			plainKeys = append(plainKeys, key)
+			continue
+		}
+		section.description = p.descriptions[qualifiedName(key)]
+		if key.Type.Kind() == reflect.Slice {
+			section.description += " The value is a list."
+		}
+		if key.Required {
+			section.description += " **Required**."
+		}
+		inner = append(inner, section.link())
+	}
+	if len(inner) > 0 && s.Path != "" { // The index has those of the top level.
+		p.writeParagraph("Sections inside this one: " + strings.Join(inner, ", ") + ".")
+	}
+	for _, key := range plainKeys {
 		p.writeHeading("###", s.keyHeading(key.Name))
 		p.writeParagraph(p.descriptions[qualifiedName(key)])
-		switch {
-		case slices.Contains(s.essential, key.Name):
-			p.writeParagraph("**Essential.** " + p.describeValue(key))
-		case key.Required && len(s.essential) > 0:
-			p.t.Errorf("essentials.md lacks the required key %s", s.keyHeading(key.Name))
-		case key.Required:
-			p.writeParagraph("*In an optional section.* " + p.describeValue(key))
-		default:
-			p.writeParagraph("*Optional.* " + p.describeValue(key))
+		value := p.describeValue(key)
+		if slices.Contains(s.essential, key.Name) {
+			value = "**Essential.** " + value
+		}
+		p.writeParagraph(value)
+	}
+}
+
+// sectionOfKey returns the section that has a key of parent as its path, or nil if the key has no section of its own.
+func (p *keysPage) sectionOfKey(parent *keySection, key strict.FieldInfo) *keySection {
+	path := parent.Path + "." + key.Name
+	if parent.goType == reflect.TypeFor[Config]() {
+		path = key.Name
+	}
+	for _, section := range p.sections {
+		if section.Path == path {
+			return section
 		}
 	}
+	return nil
 }
 
 // keysOf returns the keys of a struct. For an embedded struct that has its own section, it returns a link instead.
@@ -264,7 +298,8 @@ func (p *keysPage) keysOf(t reflect.Type) (keys []strict.FieldInfo, shared []str
 
 // describeValue returns the line with a key's type, its allowed values and its default.
 func (p *keysPage) describeValue(key strict.FieldInfo) string {
-	facts := []string{"*Type:* " + p.describeType(key.Type)}
+	kind := p.describeType(key.Type)
+	facts := []string{strings.ToUpper(kind[:1]) + kind[1:]}
 	switch {
 	case key.Enum != nil:
 		facts = append(facts, "*Values:* `"+strings.Join(key.Enum, "`, `")+"`")
@@ -297,7 +332,7 @@ func (p *keysPage) describeType(t reflect.Type) string {
 	case t.Kind() == reflect.Map:
 		return "mapping from name to " + p.describeType(t.Elem())
 	case t == reflect.TypeFor[CheckRef]():
-		return "[health check](configuration.md#naming-a-health-check)"
+		return "a [health check](configuration.md#naming-a-health-check)"
 	case t == reflect.TypeFor[netip.Prefix]():
 		return "prefix"
 	case t == reflect.TypeFor[netip.AddrPort]():

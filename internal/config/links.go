@@ -13,8 +13,8 @@ type Link struct {
 	// Alarms and DNS answers refer to the link by this name.
 	Name string `yaml:"name" required:"true"`
 
-	// This health check tests the link. One that is written here runs every 300 ms by default, whereas a named one keeps its own
-	// interval. Name a check, write one in place, or compose several with `all`, `any`, `at_least` or `score`.
+	// This health check tests the link. One that is written here runs every 300 ms by default, whereas a named one
+	// keeps its own interval.
 	Check CheckRef `yaml:"check" required:"true"`
 
 	// rhid runs the check against each of these targets, which should lie across the link. By default it uses the check's own

@@ -1,7 +1,8 @@
 # The sections of docs/reference/keys.md, in the page's order. A key's description is the comment above its Go field.
 #
 # A section describes a Go struct or a check type. A struct has a path if it has one place in the configuration,
-# and otherwise a title. Its introduction, about, is in Markdown.
+# and otherwise a title. Its introduction, about, is in Markdown. A section with a path begins with the description
+# of that key, and must come after the section that has the key.
 # After a change, run: go test ./internal/config -run TestKeysPage -update
 
 - struct: Config
@@ -14,15 +15,15 @@
 
 - struct: Control
   path: control
-  about: Commands reach the daemon through its [API](control.md).
+  about: See [The API](control.md).
 
 - struct: Report
   path: control.report
-  about: Applications post their results to `/v1/reports` at this listener.
+  about: They post to the path `/v1/reports`.
 
 - struct: Web
   path: web
-  about: This listener serves the metrics and the status page. See [Monitoring](../how-to/monitoring.md).
+  about: See [Monitoring](../how-to/monitoring.md).
 
 - struct: WebRole
   title: Web role
@@ -30,7 +31,7 @@
 
 - struct: Endpoint
   title: Listener
-  about: Write these keys directly in [`web`](#top-level-web) or [`control.report`](#controlreport).
+  about: Write these keys directly in [`web`](#web) or [`control.report`](#controlreport).
 
 - struct: EndpointTLS
   title: Listener certificate
@@ -38,7 +39,6 @@
 
 - struct: Log
   path: log
-  about: These keys apply to the daemon's own log.
 
 - struct: Journal
   path: journal
@@ -50,15 +50,12 @@
 
 - struct: Webhook
   path: notify.webhook
-  about: These keys describe an HTTP receiver.
 
 - struct: Hook
   path: notify.exec
-  about: These keys describe a command that receives alerts.
 
 - struct: Syslog
   path: notify.syslog
-  about: These keys describe a syslog receiver.
 
 - struct: SNMP
   path: notify.snmp
@@ -66,7 +63,6 @@
 
 - struct: BGP
   path: bgp
-  about: These keys apply to all sessions. See [BGP and BFD](../how-to/bgp.md).
 
 - struct: BMP
   path: bmp
@@ -74,7 +70,6 @@
 
 - struct: Kernel
   path: kernel
-  about: See [OSPF through FRR or BIRD](../how-to/ospf.md).
 
 - struct: OSPF
   path: kernel.ospf
@@ -94,23 +89,18 @@
 
 - struct: Readback
   path: kernel.readback
-  about: With read-back, a route counts as announced only once OSPF has it.
 
 - struct: VIP
   path: vip
-  about: These keys apply to every service that does not override them in [`services.vip`](#servicesvip).
 
 - struct: Stop
   path: stop
-  about: A stopping daemon hands its services over before it withdraws their routes.
 
 - struct: Site
   path: sites
-  about: Each entry of `sites` has these keys.
 
 - struct: Node
   path: nodes
-  about: Each entry of `nodes` has these keys.
 
 - struct: Router
   title: Router
@@ -138,7 +128,7 @@
 
 - struct: Service
   path: services
-  about: Each entry of `services` has these keys, and so have `defaults` and each template.
+  about: The same keys stand in `defaults` and in each template.
 
 - struct: Servers
   path: services.servers
@@ -146,7 +136,7 @@
 
 - struct: Server
   path: services.servers.addresses
-  about: A server that is written as a mapping has these keys.
+  about: An entry that is a mapping has these keys.
 
 - struct: Failback
   path: services.failback
@@ -166,19 +156,15 @@
 
 - struct: ServiceVIP
   path: services.vip
-  about: A key that you omit here keeps its top-level value.
 
 - struct: ServiceGroup
   path: groups
-  about: See [Moving groups and shares](../how-to/groups.md).
 
 - struct: Forwarding
   path: forwarding
-  about: See [Keeping connections](../how-to/connections.md).
 
 - struct: DNS
   path: dns
-  about: See [DNS steering](../how-to/dns.md).
 
 - struct: DNSRateLimit
   path: dns.rate_limit
@@ -186,7 +172,6 @@
 
 - struct: DNSShed
   path: dns.shed
-  about: These keys set the pace for all names, and [`dns.zones.names.shed`](#dnszonesnamesshed) says when a name sheds.
 
 - struct: DNSLatency
   path: dns.latency
@@ -194,7 +179,6 @@
 
 - struct: DNSLatencySource
   path: dns.latency.sources
-  about: Each entry measures one site, or one of its links.
 
 - struct: DNSClients
   path: dns.clients
@@ -210,15 +194,12 @@
 
 - struct: DNSZone
   path: dns.zones
-  about: Each entry describes a zone that is delegated to rhid.
 
 - struct: DNSName
   path: dns.zones.names
-  about: Each entry describes a name whose clients rhid steers.
 
 - struct: DNSAnswer
   path: dns.zones.names.answers
-  about: Each entry describes one address of a name.
 
 - struct: DNSNameShed
   path: dns.zones.names.shed
@@ -226,7 +207,6 @@
 
 - struct: DNSRecord
   path: dns.zones.records
-  about: Each entry holds the static records of one name.
 
 - struct: Check
   title: Check
