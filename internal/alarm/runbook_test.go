@@ -3,8 +3,10 @@ package alarm
 import (
 	"flag"
 	"fmt"
+	"maps"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -19,6 +21,8 @@ const manualDir = "../../docs/"
 type runbook struct {
 	page, tableHead string
 	cause, links    string // formats
+	sharedCauses    string // a format, for the causes that are in the last table
+	sharedHead      string // the heading and the first row of that table
 	heading         func(Section) string
 	text            func(Row) Text
 }
@@ -28,11 +32,13 @@ func TestRunbookHasTheCatalogue(t *testing.T) {
 		{
 			page: "reference/alarms.md", tableHead: "| code | severity | meaning | what to do |",
 			cause: "<br>Cause `%s`: %s", links: "<br>See %s.",
+			sharedCauses: "<br>[Shared causes](#shared-causes): %s.", sharedHead: "## Shared causes\n\n| cause | what to do |",
 			heading: func(s Section) string { return s.English }, text: func(r Row) Text { return r.English },
 		},
 		{
 			page: "reference/alarms.zh.md", tableHead: "| 代码 | 级别 | 含义 | 处理 |",
 			cause: "<br>原因为 `%s` 时：%s", links: "<br>见 %s。",
+			sharedCauses: "<br>[共有的原因](#共有的原因)：%s。", sharedHead: "## 共有的原因\n\n| 原因 | 处理 |",
 			heading: func(s Section) string { return s.Chinese }, text: func(r Row) Text { return r.Chinese },
 		},
 	} {
@@ -56,13 +62,23 @@ func TestRunbookHasTheCatalogue(t *testing.T) {
 func (b *runbook) tables(t *testing.T) string {
 	t.Helper()
 	var out strings.Builder
+	shared := b.sharedAdvice()
 	for _, section := range Sections() {
 		fmt.Fprintf(&out, "\n## %s\n\n%s\n|---|---|---|---|\n", b.heading(section), b.tableHead)
 		for _, row := range section.Rows {
 			text := b.text(row)
 			advice := []string{text.Advice}
+			var sharedCauses []string
 			for _, variant := range row.Variants {
-				advice = append(advice, fmt.Sprintf(b.cause, variant.Cause, b.text(row.For(variant.Cause)).Advice))
+				cause, ownAdvice := string(variant.Cause), b.text(row.For(variant.Cause)).Advice
+				if shared[cause] == ownAdvice {
+					sharedCauses = append(sharedCauses, "`"+cause+"`")
+				} else {
+					advice = append(advice, fmt.Sprintf(b.cause, cause, ownAdvice))
+				}
+			}
+			if sharedCauses != nil {
+				advice = append(advice, fmt.Sprintf(b.sharedCauses, strings.Join(sharedCauses, ", ")))
 			}
 			var links []string
 			for _, link := range row.Links {
@@ -74,7 +90,28 @@ func (b *runbook) tables(t *testing.T) string {
 			fmt.Fprintf(&out, "| `%s` | %s | **%s**<br>%s | %s |\n", row.Code, row.Severity, text.Title, text.Meaning, strings.Join(advice, ""))
 		}
 	}
+	fmt.Fprintf(&out, "\n%s\n|---|---|\n", b.sharedHead)
+	for _, cause := range slices.Sorted(maps.Keys(shared)) {
+		fmt.Fprintf(&out, "| `%s` | %s |\n", cause, shared[cause])
+	}
 	return out.String()
+}
+
+// sharedAdvice returns, by cause, the advice that several alarms give for it. The page prints that advice only once.
+func (b *runbook) sharedAdvice() map[string]string {
+	type causeAdvice struct{ cause, advice string }
+	seen := map[causeAdvice]bool{}
+	shared := map[string]string{}
+	for _, row := range Rows() {
+		for _, variant := range row.Variants {
+			entry := causeAdvice{string(variant.Cause), b.text(row.For(variant.Cause)).Advice}
+			if seen[entry] {
+				shared[entry.cause] = entry.advice
+			}
+			seen[entry] = true
+		}
+	}
+	return shared
 }
 
 // headingAt returns the heading that a link leads to. A link without an anchor leads to the page's title.
