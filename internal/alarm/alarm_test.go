@@ -160,7 +160,7 @@ func TestOnlyKnownAndEquallySeriousAlarmsAreCauses(t *testing.T) {
 
 // A misspelt kind would match nothing, and no other test might notice.
 func TestDiagnosisRulesNameKnownKinds(t *testing.T) {
-	page, err := os.ReadFile("../../docs/how-to/doctor.md")
+	page, err := os.ReadFile("../../docs/how-to/troubleshooting.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -16,7 +16,7 @@ const FindingNodeAbsent = "node-absent"
 // Finding is one result of `rhid doctor`.
 type Finding struct {
 	Severity   FindingSeverity `json:"severity"`
-	Code       string          `json:"code"` // of a check in docs/how-to/doctor.md, or of an alarm
+	Code       string          `json:"code"` // of a check in docs/how-to/troubleshooting.md, or of an alarm
 	Node       string          `json:"node"` // the node at fault; with About, one that sees the fault
 	Evidence   string          `json:"evidence"`
 	Correction string          `json:"correction,omitempty"` // a shell command; a part after # is advice
