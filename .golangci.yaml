@@ -207,7 +207,7 @@ linters:
           deny:
             - {pkg: github.com/osrg/gobgp, desc: "its traps are dealt with in one place: announce/bgp"}
         netlink:
-          files: ["!${config-path}/announce/kernel/**", "!${config-path}/announce/forward/**", "!${config-path}/checks/host/**", "!${config-path}/checks/tcpwatch/**", "!${config-path}/internal/pathprobe/**", "!${config-path}/internal/standbyprobe/**", "!${config-path}/internal/gateways/**", "!${config-path}/internal/sys/conntrack/**", "!${config-path}/internal/sys/hostnet/**", "!${config-path}/internal/sys/kerneltable/**", "!${config-path}/internal/sys/nft/**", "!${config-path}/internal/sys/nlattr/**", "!${config-path}/internal/sys/ruleset/**", "!${config-path}/internal/sys/sockets/**", "!${config-path}/internal/sys/vrf/**", "!${config-path}/internal/rollout/rehearsal/**", "!${config-path}/internal/doctor/**", "!${config-path}/internal/shadow/host.go", "!${config-path}/internal/test/**"]
+          files: ["!${config-path}/announce/kernel/**", "!${config-path}/announce/forward/**", "!${config-path}/checks/host/**", "!${config-path}/checks/tcpwatch/**", "!${config-path}/internal/pathprobe/**", "!${config-path}/internal/standbyprobe/**", "!${config-path}/internal/gateways/**", "!${config-path}/internal/sys/conntrack/**", "!${config-path}/internal/sys/hostnet/**", "!${config-path}/internal/sys/kerneltable/**", "!${config-path}/internal/sys/nft/**", "!${config-path}/internal/sys/nlattr/**", "!${config-path}/internal/sys/ruleset/**", "!${config-path}/internal/sys/sockets/**", "!${config-path}/internal/sys/vrf/**", "!${config-path}/internal/rollout/rehearsal/**", "!${config-path}/internal/doctor/**", "!${config-path}/internal/shadow/host.go", "!${config-path}/internal/cli/demo/namespaces.go", "!${config-path}/internal/test/**"]
           deny:
             - {pkg: github.com/vishvananda/netlink, desc: "the kernel's tables are changed in one place, announce/kernel (and by the bench), and looked at by checks/host, internal/doctor and internal/shadow"}
             - {pkg: github.com/vishvananda/netns, desc: "the kernel's tables are changed in one place: announce/kernel (and by the bench)"}
@@ -378,7 +378,7 @@ linters:
       - path: ^(announce/forward/(tables|selftest|selftest_inbound)|checks/probe/(dns|iso8583)|cluster/(request|internal/replication/sync)|internal/pathprobe/(flow|fresh_flows|prober|sample|service))\.go$
         linters: [forbidigo]
         text: unseeded randomness
-      - path: ^(announce/bfd/socket|internal/cli/demo/host|internal/test/compat/cluster_test)\.go$
+      - path: ^(announce/bfd/socket|internal/cli/demo/loopback|internal/test/compat/cluster_test)\.go$
         linters: [forbidigo]
         text: unseeded randomness
       - path: ^(announce/bfd/speaker|announce/bgp/timers|checks/schedule)\.go$

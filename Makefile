@@ -215,7 +215,7 @@ bench-peers: build check-root ## compare with other programs and the last releas
 	  $(GO) test -tags integration,bench -vet=off -count=1 -v -p 1 -timeout $(MEASURE_TIMEOUT) -exec '$(CURDIR)/scripts/in-namespace.sh' \
 	  -run '^(TestHeadline|TestBusyProxy|TestCostOfConnections|TestPeers|TestDeployment|TestDeploymentAtRest|TestFootprint|TestCost|TestCostOfEvidence|TestCostOfStandbyProbes|TestDNSEfficiencyBeside(Gdnsd|Release))$$' ./internal/test/perf/peers ./internal/test/perf/scale ./internal/dns/server
 
-demo: build ## one process tree on loopback: fail and heal a backend, watch the router
+demo: build ## five failovers as a client sees them, in about a minute; no root needed
 	$(BIN)/rhid demo
 
 lab: build check-root ## bring up a topology in network namespaces (needs root)

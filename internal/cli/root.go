@@ -1,19 +1,14 @@
 package cli
 
 import (
-	"context"
 	"errors"
 	"fmt"
-	"os"
-	"os/signal"
 	"slices"
-	"syscall"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"rhid/internal/api/controlhttp"
-	"rhid/internal/cli/demo"
 	"rhid/internal/config/strict"
 )
 
@@ -42,6 +37,7 @@ func newRootCmd(build Build) *cobra.Command {
 	addGroup(root, "Test a failover:", newPlanCmd(), newDrillCmd(), newProbeCmd(), newDemoCmd())
 	addGroup(root, "Run on a host:", newRunCmd(build.Version), newDNSCmd(), newPrepareHostCmd(), newReportCmd(), newCleanupCmd())
 	root.AddCommand(newVersionCmd(build), newRolloutAgentCmd(), newGuardCmd(), newExecChecksCmd(), newManCmd(build.Version))
+	root.AddCommand(newDemoStageCmd(), newDemoServerCmd())
 	return root
 }
 
@@ -95,30 +91,4 @@ func must(err error) {
 	if err != nil {
 		panic(err)
 	}
-}
-
-func newDemoCmd() *cobra.Command {
-	var keep, web, verbose bool
-	cmd := &cobra.Command{
-		Use:   "demo",
-		Short: "Show rhid at work on loopback: no root, no router needed",
-		Args:  cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			exe, err := os.Executable()
-			if err != nil {
-				return fmt.Errorf("finding the rhid binary: %w", err)
-			}
-			ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
-			defer stop()
-			err = demo.Run(ctx, demo.Options{Exe: exe, Keep: keep || web, Web: web, Verbose: verbose, Out: cmd.OutOrStdout()})
-			if ctx.Err() != nil && errors.Is(err, context.Canceled) {
-				return errors.New("interrupted")
-			}
-			return err
-		},
-	}
-	cmd.Flags().BoolVar(&keep, "keep", false, "go on after the script, until Ctrl-C")
-	cmd.Flags().BoolVar(&verbose, "verbose", false, "also print every route change at the router")
-	cmd.Flags().BoolVar(&web, "web", false, "serve the page of the cluster, and go on until Ctrl-C")
-	return cmd
 }

@@ -1,214 +1,212 @@
-// Package demo shows rhid at work on one machine, without root and without
-// routers: a cluster of four rhid daemons in two data centres as child
-// processes, business servers, and a BGP branch router in this process, all on
-// loopback addresses. What it prints was seen at the router.
+// Package demo shows rhid at work on one machine, without root and without any other program. Four rhid daemons in two
+// sites announce a VIP to a router, a script causes one fault after the other, and a client measures each outage.
+//
+// The demo has two processes of its own. Run is the one that the user starts. It starts the stage, which has the router,
+// the client and the script, and whose children are the daemons and their servers. The stage runs in new user, mount,
+// PID and network namespaces, or on loopback if the kernel forbids those. Whichever of the two ends first, the other cleans up.
 package demo
 
 import (
+	"bytes"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
-	"net/netip"
+	"net"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"syscall"
-	"text/tabwriter"
-	"time"
 
-	"rhid/announce/bgp/router"
-	"rhid/cluster"
+	"golang.org/x/sys/unix"
 )
 
-// Options of a demonstration.
-type Options struct {
-	Exe  string    // the rhid binary
-	Keep bool      // continue after the script, until ctx ends
-	Web  bool      // each node serves its status page
-	Out  io.Writer // receives the output
+// The hidden commands by which the demo starts its own processes.
+const (
+	StageCommand  = "demo-stage"
+	ServerCommand = "demo-server"
+)
 
+// ExitNoNetwork is the stage's exit status for ErrNoNetwork.
+const ExitNoNetwork = 69
+
+// ErrNoNetwork means that the kernel has refused a part of the demo's network.
+var ErrNoNetwork = errors.New("the kernel refuses the demo a network of its own")
+
+// Options are the settings of a demonstration.
+type Options struct {
+	Keep    bool // repeat the script until the context ends
+	Web     bool // serve the status page on the host's loopback
 	Verbose bool // also print every route change
 }
 
-const (
-	stepTimeout = 2 * time.Minute // generous for slow machines
-	routerAddr  = "127.100.0.1"
-	routerASN   = 65000
-	hostASN     = 65010
-)
-
-type node struct{ name, site, addr string }
-
-func nodes() []node {
-	return []node{
-		{"a1", "beijing", "127.100.0.11"}, {"a2", "beijing", "127.100.0.12"},
-		{"b1", "shanghai", "127.100.0.21"}, {"b2", "shanghai", "127.100.0.22"},
-	}
-}
-
-type demoService struct{ name, vip, order string }
-
-func demoServices() []demoService {
-	return []demoService{
-		{"atm", "10.255.0.10/32", "a1, a2, b1, b2"},
-		{"pos", "10.255.0.20/32", "a2, a1, b2, b1"},
-		{"counter", "10.255.0.30/32", "b1, b2, a1, a2"},
-		{"esign", "10.255.0.40/32", "b2, b1, a2, a1"},
-	}
-}
-
-type demo struct {
-	opts     Options
-	dir      string
-	watch    *watcher
-	ports    ports
-	hosts    map[string]*host
-	backends map[string]*backend // by service and host
-	table    []string            // rows of the timeline
-}
-
-// Run plays the script, and returns an error if a step does not have its expected effect.
-func Run(ctx context.Context, opts Options) (err error) {
-	dir, err := os.MkdirTemp("", "rhid-demo-")
-	if err != nil {
-		return fmt.Errorf("making a directory for the demo: %w", err)
-	}
-	d := &demo{opts: opts, dir: dir, hosts: map[string]*host{}, backends: map[string]*backend{}}
-	defer func() { err = errors.Join(err, d.cleanup(err)) }()
-	if err := d.build(ctx); err != nil {
-		return err
-	}
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	go d.watch.run(ctx)
-	for _, s := range d.steps() {
-		if err := d.play(ctx, s); err != nil {
+// Run plays the script, and writes to out what happens. It returns an error if a scene does not have its expected effect,
+// and returns only once every process and file of the demo is gone.
+func Run(ctx context.Context, opts Options, out io.Writer) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	l := &launcher{opts: opts, out: cancellingWriter{out, cancel}}
+	if opts.Web {
+		var err error
+		if l.page, err = listenForPage(); err != nil {
 			return err
 		}
+		defer l.page.Close()
 	}
-	d.timeline()
-	if opts.Keep {
-		return d.repeat(ctx)
+	err := l.runInNamespaces(ctx)
+	if errors.Is(err, ErrNoNetwork) && ctx.Err() == nil {
+		fmt.Fprintln(l.out, "This system forbids the demo a network of its own, so it runs on loopback,\n"+
+			"where it cannot show the firewall's black hole, a host that dies silently,\n"+
+			"or the probes of the VIP that turn the status page green.")
+		if opts.Verbose {
+			fmt.Fprintf(l.out, "(%v)\n", err)
+		}
+		fmt.Fprintln(l.out)
+		err = l.runOnLoopback(ctx)
+	}
+	if err != nil && ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	return err
+}
+
+// listenForPage opens the status page's socket. It stays in the host's network namespace when the stage inherits it.
+func listenForPage() (*os.File, error) {
+	listener, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
+	if err != nil {
+		return nil, fmt.Errorf("opening a port for the status page: %w", err)
+	}
+	defer listener.Close()
+	return listener.File()
+}
+
+// cancellingWriter ends the demo when nobody reads its output any more, as after `rhid demo | head`.
+type cancellingWriter struct {
+	w      io.Writer
+	cancel context.CancelCauseFunc
+}
+
+func (c cancellingWriter) Write(b []byte) (int, error) {
+	n, err := c.w.Write(b)
+	if err != nil {
+		c.cancel(err)
+	}
+	return n, err
+}
+
+// launcher starts the stage, and waits for it.
+type launcher struct {
+	opts Options
+	out  io.Writer
+	page *os.File // the listening socket of the status page; nil without Options.Web
+}
+
+func (l *launcher) runInNamespaces(ctx context.Context) error {
+	cmd := l.command()
+	cmd.SysProcAttr.Cloneflags = unix.CLONE_NEWUSER | unix.CLONE_NEWNS | unix.CLONE_NEWPID | unix.CLONE_NEWNET
+	cmd.SysProcAttr.UidMappings = []syscall.SysProcIDMap{{HostID: os.Geteuid(), Size: 1}}
+	cmd.SysProcAttr.GidMappings = []syscall.SysProcIDMap{{HostID: os.Getegid(), Size: 1}}
+	return supervise(ctx, cmd, func() error {
+		if err := cmd.Start(); err != nil {
+			return fmt.Errorf("%w: creating namespaces: %w", ErrNoNetwork, err)
+		}
+		return nil
+	})
+}
+
+func (l *launcher) runOnLoopback(ctx context.Context) error {
+	dir := filepath.Join(os.TempDir(), "rhid-demo-"+rand.Text()[:10])
+	cmd := l.command("--loopback", dir)
+	err := supervise(ctx, cmd, func() error { return startWithoutNetworkRights(cmd) })
+	return errors.Join(err, os.RemoveAll(dir)) // The stage has removed it, unless it was killed.
+}
+
+// command prepares the stage. It has its own process group, so that a signal to the user's job leaves it time to clean up.
+func (l *launcher) command(args ...string) *exec.Cmd {
+	cmd := ownCommand(StageCommand,
+		fmt.Sprint("--keep=", l.opts.Keep), fmt.Sprint("--web=", l.opts.Web), fmt.Sprint("--verbose=", l.opts.Verbose))
+	cmd.Args = append(cmd.Args, args...)
+	cmd.Stdout = l.out
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	if l.page != nil {
+		cmd.ExtraFiles = []*os.File{l.page}
+	}
+	return cmd
+}
+
+// supervise runs the stage until it ends, and returns its error. The stage ends when its standard input is closed,
+// which the kernel also does if this process is killed.
+func supervise(ctx context.Context, cmd *exec.Cmd, start func() error) error {
+	var complaint bytes.Buffer
+	cmd.Stderr = &complaint
+	lifeline, err := cmd.StdinPipe()
+	if err != nil {
+		return fmt.Errorf("starting the demo: %w", err)
+	}
+	if err := start(); err != nil {
+		return err
+	}
+	defer context.AfterFunc(ctx, func() { lifeline.Close() })()
+	err = cmd.Wait()
+	message := strings.TrimSpace(complaint.String())
+	switch {
+	case err == nil:
+		return nil
+	case cmd.ProcessState.ExitCode() == ExitNoNetwork:
+		return noNetworkError(message)
+	case message != "":
+		return errors.New(message)
+	}
+	return fmt.Errorf("the demo's stage has ended: %w", err)
+}
+
+// noNetworkError is the stage's message for ErrNoNetwork.
+type noNetworkError string
+
+func (e noNetworkError) Error() string { return string(e) }
+func (e noNetworkError) Unwrap() error { return ErrNoNetwork }
+
+// startWithoutNetworkRights starts cmd with no capability but that to access files. On loopback the daemons share the
+// host's network stack, and must not be able to change it even if root runs the demo.
+func startWithoutNetworkRights(cmd *exec.Cmd) error {
+	started := make(chan error)
+	go func() {
+		runtime.LockOSThread() // Capabilities belong to a thread, and this one ends with the goroutine.
+		err := dropCapabilities()
+		if err == nil {
+			err = cmd.Start()
+		}
+		started <- err
+	}()
+	if err := <-started; err != nil {
+		return fmt.Errorf("starting the demo on loopback: %w", err)
 	}
 	return nil
 }
 
-func (d *demo) build(ctx context.Context) error {
-	var err error
-	d.ports, err = freePorts()
-	if err != nil {
+func dropCapabilities() error {
+	header := unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}
+	var held, kept [2]unix.CapUserData
+	if err := unix.Capget(&header, &held[0]); err != nil {
 		return err
 	}
-	set := router.Settings{ASN: routerASN, Address: netip.MustParseAddr(routerAddr), Port: d.ports.bgp}
-	for _, p := range nodes() {
-		set.Hosts = append(set.Hosts, router.Host{Name: p.name, Address: netip.MustParseAddr(p.addr), ASN: hostASN})
-		d.hosts[p.name] = &host{exe: d.opts.Exe, name: p.name, file: d.file(), dir: d.dir}
-		for i, b := range demoServices() {
-			srv, err := newBackend(p.addr, d.ports.service[i])
-			if err != nil {
-				return err
-			}
-			d.backends[b.name+"@"+p.name] = srv
-		}
+	kept[0].Permitted = held[0].Permitted & (1 << unix.CAP_DAC_OVERRIDE)
+	kept[0].Effective = kept[0].Permitted
+	if held == kept {
+		return nil
 	}
-	r, err := router.Start(ctx, set)
-	if err != nil {
+	if err := unix.Capset(&header, &kept[0]); err != nil {
 		return err
 	}
-	d.watch = &watcher{router: r, out: io.Discard, start: time.Now(), changed: make(chan struct{})}
-	d.say("Branch router AS %d on %s:%d. Four rhid nodes, AS %d, with a web server for each service:",
-		routerASN, routerAddr, d.ports.bgp, hostASN)
-	for _, p := range nodes() {
-		d.say("  %s in %-8s %s", p.name, p.site, p.addr)
-	}
-	d.say("Four services, each with its VIP and takeover order:")
-	for _, b := range demoServices() {
-		d.say("  %-8s %-15s %s", b.name, b.vip, b.order)
-	}
-	if d.opts.Web {
-		d.say("Status page: http://%s:%d/", nodes()[2].addr, d.ports.web)
-	}
-	if d.opts.Verbose {
-		d.watch.out = d.opts.Out
-		d.say("Routes at the router: + announced, ~ updated, - withdrawn.\n")
-	} else {
-		d.say("To see every route change, run `rhid demo --verbose`.\n")
-	}
-	if err := cluster.WriteKeys(d.keys(), [][]byte{cluster.GenerateKey()}); err != nil {
-		return err
-	}
-	return d.configure("all")
+	return unix.Prctl(unix.PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) // Otherwise root would get them all back with the next program.
 }
 
-func (d *demo) keys() string { return filepath.Join(d.dir, "gossip.keys") }
-
-func (d *demo) file() string { return filepath.Join(d.dir, "rhid.yaml") }
-
-// configure writes the configuration that all nodes share. VIPs are not bound (bind: never), because that needs root.
-// Damping is off.
-func (d *demo) configure(announcers string) error {
-	text := fmt.Sprintf(`cluster: {name: demo, key_file: %s, port: %d, settle_timeout: 2s, state_dir: "${dir}"}
-control: {socket: "${dir}.sock"}
-bgp: {asn: %d, port: -1, hold: 3s}
-vip: {bind: never}
-stop: {drain_time: 1s, timeout: 8s}
-sites: [{name: beijing}, {name: shanghai}]
-`, d.keys(), d.ports.gossip, hostASN)
-	if d.opts.Web {
-		text += fmt.Sprintf("web: {listen: \"self:%d\"}\n", d.ports.web)
-	}
-	text += "nodes:\n"
-	for _, n := range nodes() {
-		text += fmt.Sprintf(`  - {name: %s, site: %s, address: %s, vars: {dir: %s},
-     routers: [{name: branch, address: %s, asn: %d, port: %d, source: %s, multihop: 2}]}
-`, n.name, n.site, n.addr, filepath.Join(d.dir, n.name), routerAddr, routerASN, d.ports.bgp, n.addr)
-	}
-	text += "checks:\n  web: {type: http, path: /health, interval: 500ms, timeout: 450ms, fall: 2, rise: 2}\nservices:\n"
-	for i, b := range demoServices() {
-		text += fmt.Sprintf(`  - {name: %s, vips: [%s], order: [%s], announcers: %s, failback: {delay: 2s},
-     damping: {penalty: 0}, check: web, servers: {addresses: ["self:%d"]}}
-`, b.name, b.vip, b.order, announcers, d.ports.service[i])
-	}
-	if err := os.WriteFile(d.file(), []byte(text), 0o600); err != nil {
-		return fmt.Errorf("writing the demo's configuration: %w", err)
-	}
-	return nil
-}
-
-func (d *demo) say(format string, args ...any) { fmt.Fprintf(d.opts.Out, format+"\n", args...) }
-
-// cleanup stops everything. After a failure it prints the daemons' logs.
-func (d *demo) cleanup(failed error) error {
-	var errs []error
-	for _, p := range nodes() {
-		if h := d.hosts[p.name]; h != nil {
-			if h.done != nil {
-				_ = h.signal(syscall.SIGKILL) // fails if it has already exited
-			}
-			errs = append(errs, h.awaitExit())
-			if failed != nil && !errors.Is(failed, context.Canceled) {
-				if b, err := os.ReadFile(h.log()); err == nil {
-					d.say("\nlog of %s:\n%s", h.name, b)
-				}
-			}
-		}
-	}
-	if d.watch != nil {
-		ctx, cancel := context.WithTimeout(context.Background(), stepTimeout)
-		defer cancel()
-		errs = append(errs, d.watch.router.Stop(ctx))
-	}
-	for _, b := range d.backends {
-		errs = append(errs, b.srv.Close())
-	}
-	return errors.Join(append(errs, os.RemoveAll(d.dir))...)
-}
-
-func (d *demo) timeline() {
-	d.say("\nTimeline (times from the cause to the router's table):\n")
-	tw := tabwriter.NewWriter(d.opts.Out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(tw, "  AT\tWHAT HAPPENED\tWHAT THE ROUTER SAW\tAFTER")
-	fmt.Fprint(tw, strings.Join(d.table, ""))
-	tw.Flush() //nolint:errcheck,gosec // there is nowhere to report a failed write
+// ownCommand prepares another process of this program. The path works even if a mount hides the file, or a build replaces it.
+func ownCommand(args ...string) *exec.Cmd {
+	cmd := exec.Command("/proc/self/exe", args...)
+	cmd.Args[0] = os.Args[0]
+	return cmd
 }

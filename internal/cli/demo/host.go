@@ -1,120 +1,137 @@
 package demo
 
 import (
-	"errors"
+	"bytes"
+	"context"
 	"fmt"
-	"math/rand/v2"
-	"net"
-	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"strconv"
+	"strings"
 	"sync/atomic"
 	"syscall"
-	"time"
 )
 
+// host is a node's machine, with a rhid daemon and the server that it watches.
 type host struct {
-	exe, name, file, dir string
-	process              *os.Process
-	done                 chan error // nil if no daemon is running
+	node
+	layout  *layout
+	network network
+	crashed func(error) // is called if a process ends without being killed
+
+	daemon, server *process
 }
 
-// start waits for the previous daemon to exit, and starts a new one.
-func (h *host) start() error {
-	if err := h.awaitExit(); err != nil {
+func (h *host) powerOn() (err error) {
+	if err := h.network.plugIn(h.node); err != nil {
 		return err
 	}
+	if err := h.startServer(); err != nil {
+		return err
+	}
+	h.daemon, err = h.start("run", "--config", filepath.Join(h.layout.Dir, configName), "--node", h.Name)
+	return err
+}
+
+// powerOff unplugs the host first, so that its kernel cannot tell anybody of the processes' end.
+func (h *host) powerOff() error {
+	err := h.network.unplug(h.node)
+	h.killAll()
+	return err
+}
+
+func (h *host) startServer() (err error) {
+	listen := fmt.Sprintf(":%d", h.layout.ServicePort)
+	if h.layout.Loopback {
+		listen = h.Address.String() + listen
+	}
+	h.server, err = h.start(ServerCommand, listen, h.Name)
+	return err
+}
+
+func (h *host) killServer() error {
+	h.server.kill()
+	return nil
+}
+
+func (h *host) killAll() {
+	h.daemon.kill()
+	h.server.kill()
+}
+
+func (h *host) socket() string  { return filepath.Join(h.layout.Dir, h.Name+".sock") }
+func (h *host) journal() string { return filepath.Join(h.layout.Dir, h.Name, "journal") }
+func (h *host) log() string     { return filepath.Join(h.layout.Dir, h.Name+".log") }
+
+// endOfLog returns the last lines that the host's processes have written.
+func (h *host) endOfLog() string {
+	const count = 15
+	text, err := os.ReadFile(h.log())
+	if err != nil {
+		return err.Error()
+	}
+	lines := strings.Split(strings.TrimSpace(string(text)), "\n")
+	return strings.Join(lines[max(0, len(lines)-count):], "\n")
+}
+
+// start runs a command of rhid on the host.
+func (h *host) start(args ...string) (*process, error) {
 	log, err := os.OpenFile(h.log(), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
-		return fmt.Errorf("opening the log of %s: %w", h.name, err)
+		return nil, fmt.Errorf("opening the log of %s: %w", h.Name, err)
 	}
-	defer log.Close() //nolint:errcheck // the child has its own descriptor
-	cmd := exec.Command(h.exe, "run", "--config", h.file, "--node", h.name)
+	defer log.Close()
+	cmd := ownCommand(args...)
+	cmd.Env = []string{} // The user's environment could make the daemon a shadow, or have it report to systemd.
 	cmd.Stdout = log
 	cmd.Stderr = log
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL, Setpgid: true}
-	if err := cmd.Start(); err != nil {
-		return fmt.Errorf("starting %s: %w", h.name, err)
+	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	if err := h.network.onHost(h.Name, cmd.Start); err != nil {
+		return nil, fmt.Errorf("starting rhid %s on %s: %w", args[0], h.Name, err)
 	}
-	h.process = cmd.Process
-	h.done = make(chan error, 1)
-	go func() { h.done <- cmd.Wait() }()
-	return nil
-}
-
-func (h *host) log() string { return filepath.Join(h.dir, h.name+".log") }
-
-func (h *host) signal(s syscall.Signal) error {
-	if err := h.process.Signal(s); err != nil {
-		return fmt.Errorf("signalling %s: %w", h.name, err)
-	}
-	return nil
-}
-
-// awaitExit waits for a signalled daemon to exit. A non-zero exit status is an error; death by a signal is not.
-func (h *host) awaitExit() error {
-	if h.done == nil {
-		return nil
-	}
-	select {
-	case err := <-h.done:
-		h.done = nil
-		if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.Exited() {
-			return fmt.Errorf("%s did not end in order: %w", h.name, err)
+	p := &process{os: cmd.Process, ended: make(chan struct{})}
+	go func() {
+		defer close(p.ended)
+		_ = cmd.Wait() // ProcessState has the result.
+		if !p.killed.Load() {
+			h.crashed(fmt.Errorf("rhid %s on %s has ended by itself: %s", args[0], h.Name, cmd.ProcessState))
 		}
-		return nil
-	case <-time.After(stepTimeout):
-		return fmt.Errorf("%s has not ended after %s", h.name, stepTimeout)
+	}()
+	return p, nil
+}
+
+type process struct {
+	os     *os.Process
+	killed atomic.Bool
+	ended  chan struct{}
+}
+
+// kill ends the process with SIGKILL, and waits for it. It does nothing if the process is nil, or has ended.
+func (p *process) kill() {
+	if p == nil {
+		return
 	}
+	p.killed.Store(true)
+	_ = p.os.Kill() // It fails only if the process has ended.
+	<-p.ended
 }
 
-type backend struct {
-	failing atomic.Bool
-	srv     *http.Server
-}
-
-func newBackend(addr string, port int) (*backend, error) {
-	l, err := net.Listen("tcp", net.JoinHostPort(addr, strconv.Itoa(port)))
-	if err != nil {
-		return nil, fmt.Errorf("starting a business server: %w", err)
+// command runs a command of rhid against the host's daemon, and returns its output.
+func (h *host) command(ctx context.Context, args ...string) ([]byte, error) {
+	var output, complaint bytes.Buffer
+	cmd := ownCommand(append(args, "--socket", h.socket())...)
+	cmd.Stdout = &output
+	cmd.Stderr = &complaint
+	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	err := cmd.Start()
+	if err == nil {
+		defer context.AfterFunc(ctx, func() { _ = cmd.Process.Kill() })()
+		err = cmd.Wait()
 	}
-	b := &backend{}
-	b.srv = &http.Server{ReadHeaderTimeout: time.Second, Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		if b.failing.Load() {
-			http.Error(w, "the core system does not answer", http.StatusServiceUnavailable)
-			return
-		}
-		fmt.Fprintln(w, "ok")
-	})}
-	go b.srv.Serve(l) //nolint:errcheck // it returns only after Close
-	return b, nil
-}
-
-// ports are free on every loopback address.
-type ports struct {
-	bgp, gossip, web int
-	service          []int // in the order of demoServices
-}
-
-// freePorts finds ports that are unused on every address. They are below the ephemeral range, where a connection
-// could take one while a node restarts.
-func freePorts() (ports, error) {
-	var free []int
-	var lastErr error
-	for _, offset := range rand.Perm(10000) {
-		port := 20000 + offset
-		l, err := net.Listen("tcp", net.JoinHostPort("0.0.0.0", strconv.Itoa(port)))
-		if err != nil {
-			lastErr = err
-			continue
-		}
-		l.Close()
-		free = append(free, port)
-		if len(free) == 3+len(demoServices()) {
-			return ports{bgp: free[0], gossip: free[1], web: free[2], service: free[3:]}, nil
-		}
+	switch {
+	case ctx.Err() != nil:
+		return nil, context.Cause(ctx)
+	case err != nil:
+		return nil, fmt.Errorf("rhid %s: %w\n%s%s", strings.Join(args, " "), err, &output, &complaint)
 	}
-	return ports{}, fmt.Errorf("finding a free port: %w", lastErr)
+	return output.Bytes(), nil
 }

@@ -30,6 +30,8 @@ func TestCreatorsOfKernelObjectsUseTheList(t *testing.T) {
 	if err != nil || len(creators) == 0 {
 		t.Fatalf("found no package that creates anything: %v", err)
 	}
+	// The demo plays the operator: the daemons must take its links and routes for their hosts' own.
+	delete(creators, filepath.Join(moduleRoot, "internal/cli/demo"))
 	for dir := range creators {
 		if !usesList[dir] {
 			t.Errorf("%s creates objects in the kernel: list them in internal/sys/owned, and take their names from there", dir)
