@@ -56,14 +56,19 @@ func (r *Reader) history(now, horizon time.Time) (*History, error) {
 			if !p.To.After(r.query.From) || (!r.query.To.IsZero() && !p.From.Before(r.query.To)) {
 				continue
 			}
-			outage := Outage{Service: name, Node: p.Node, LastGood: p.From, Seconds: p.Seconds, Ongoing: p.To.Equal(end), Cause: p.Cause}
-			if covered.observed.includes(p.To.Add(time.Nanosecond)) {
-				outage.Restored = p.To
-			}
-			h.Outages = append(h.Outages, outage)
+			h.Outages = append(h.Outages, covered.outageOf(name, p, end))
 		}
 	}
 	return h, nil
+}
+
+// outageOf returns a period of a service's account as an outage. end is the end of that account.
+func (c coverage) outageOf(service string, p Period, end time.Time) Outage {
+	outage := Outage{Service: service, Node: p.Node, LastGood: p.From, Seconds: p.Seconds, Ongoing: p.To.Equal(end), Cause: p.Cause}
+	if c.observed.includes(p.To.Add(time.Nanosecond)) {
+		outage.Restored = p.To
+	}
+	return outage
 }
 
 // Downtime returns for how long the clients of each service failed in the outages of a past period. It leaves out a

@@ -19,6 +19,18 @@ type Move struct {
 	Reason string    `json:"reason"`
 }
 
+// Motive is why a healthy node has lost the election.
+type Motive string
+
+// The motives.
+const (
+	MotiveFailback    Motive = "fail-back"
+	MotiveDrillReturn Motive = "drill-return"
+	MotivePin         Motive = "pinned"
+	MotiveShift       Motive = "shifted"
+	MotiveReload      Motive = "reloaded"
+)
+
 // handovers finds the moves of one service in which a node kept its route until a successor had one.
 type handovers struct {
 	began   map[string]time.Time // by the node that is handing over
@@ -26,8 +38,9 @@ type handovers struct {
 	shifted bool                 // an operator has begun a traffic shift since the last move
 	drilled map[string]time.Time // the active nodes that a drill has failed, and when it was over; zero while it runs
 
-	planned []Move
-	forced  []forcedMove
+	planned   []Move
+	outranked []Handover // the planned moves for which the old node has recorded only that another one is better
+	forced    []forcedMove
 }
 
 // forcedMove is a move that a fault of the old node has caused.
@@ -96,8 +109,13 @@ func (l *ledger) completeHandover(r *Record) {
 		return
 	}
 	switch fault, found := l.faultBehind(move, r); {
+	case !found && r.Code == string(services.CodeBetterNode):
+		handover := Handover{Service: r.Service, Node: r.Node, Withdrawn: r.Time}
+		handover.Motive, move.Reason = h.motiveOf(move, l.reloaded)
+		h.planned = append(h.planned, move)
+		h.outranked = append(h.outranked, handover)
 	case !found:
-		move.Reason = h.plannedReason(move, r, l.reloaded)
+		move.Reason = r.finding()
 		h.planned = append(h.planned, move)
 	case fault.code == services.CodeDrill:
 		move.Reason = fault.text
@@ -141,22 +159,20 @@ func (l *ledger) faultBehind(move Move, r *Record) (fault cause, found bool) {
 	return cause{}, false
 }
 
-// plannedReason says why a healthy node has handed over. If it has lost the election, it knows only that another node
-// is better. Without a drill, an operator's command or a new configuration, only the fail-back policy takes a service from it.
-func (h *handovers) plannedReason(move Move, r *Record, reloaded time.Time) string {
+// motiveOf says why a healthy node has lost the election. The node itself knows only that another one is better.
+// Without a drill, an operator's command or a new configuration, only the fail-back policy takes a service from it.
+func (h *handovers) motiveOf(move Move, reloaded time.Time) (motive Motive, reason string) {
 	switch {
-	case r.Code != string(services.CodeBetterNode):
-		return r.finding()
 	case h.takeDrillReturn(move):
-		return "return at the end of a drill"
+		return MotiveDrillReturn, "return at the end of a drill"
 	case slices.Contains(move.To, h.pinned):
-		return "an operator pinned it to " + h.pinned
+		return MotivePin, "an operator pinned it to " + h.pinned
 	case h.shifted:
-		return "an operator shifted its traffic"
+		return MotiveShift, "an operator shifted its traffic"
 	case reloaded.After(move.Time.Add(-reloadEffect)):
-		return "the configuration was changed"
+		return MotiveReload, "the configuration was changed"
 	default:
-		return "fail-back to the preferred node"
+		return MotiveFailback, "fail-back to the preferred node"
 	}
 }
 
