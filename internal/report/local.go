@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"rhid/announce"
+	"rhid/announce/bfd"
 	"rhid/checks"
 	"rhid/internal/api/control"
 	"rhid/internal/sys/conncount"
@@ -51,6 +52,9 @@ type Router struct {
 
 // Up reports whether routes can be advertised to r.
 func (r *Router) Up() bool { return r.State == "" || r.State == Established }
+
+// LacksBFD reports whether BFD is configured, and its session is not up.
+func (r *Router) LacksBFD() bool { return r.BFD != "" && r.BFD != bfd.Up.String() }
 
 // Locally builds the node's Local report from a snapshot and its status st.
 func Locally(s *Snapshot, st *control.Status, events []control.Event) *Local {

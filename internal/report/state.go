@@ -21,6 +21,7 @@ import (
 type Assessment struct {
 	State        control.ServiceState
 	Summary      string // why it is not up
+	Weakness     control.Weakness
 	Delivery     control.Delivery
 	FailingSince time.Time          // zero unless clients fail, and something shows since when
 	Evidence     []control.Evidence // without Detail, which only a full report needs
@@ -103,11 +104,13 @@ func (s *Snapshot) assess(r *Service, paths control.Paths, holders []control.Hol
 		a.State = control.StateUnverified
 		a.Summary = summarise(decisive, evidence)
 		if lacksProbes(decisive.Basis) {
-			a.Summary = prose.Join("; ", s.weaknessOf(r, holders), a.Summary)
+			var weakness string
+			a.Weakness, weakness = s.weaknessOf(r, holders)
+			a.Summary = prose.Join("; ", weakness, a.Summary)
 		}
 	case control.DeliveryServed:
 		a.State = control.StateUp
-		if a.Summary = s.weaknessOf(r, holders); a.Summary != "" {
+		if a.Weakness, a.Summary = s.weaknessOf(r, holders); a.Summary != "" {
 			a.State = control.StateDegraded
 		}
 	}
@@ -141,6 +144,7 @@ func withholdSuccesses(all []control.Evidence) (first *control.Evidence) {
 func (a Assessment) fill(v *control.Service) {
 	v.State = a.State
 	v.Summary = a.Summary
+	v.Weakness = a.Weakness
 	v.Delivery = a.Delivery
 	v.FailingSince = a.FailingSince
 	v.Evidence = a.Evidence
@@ -233,26 +237,26 @@ func (s *Snapshot) Onset(a *control.Alarm) time.Time {
 	return a.Since
 }
 
-// weaknessOf says what a service lacks in redundancy, or returns "".
-func (s *Snapshot) weaknessOf(r *Service, holders []control.Holder) string {
+// weaknessOf says what a service lacks in redundancy, as a code and in words. Both are empty if it lacks nothing.
+func (s *Snapshot) weaknessOf(r *Service, holders []control.Holder) (control.Weakness, string) {
 	active := len(slices.DeleteFunc(slices.Clone(holders), func(h control.Holder) bool { return !h.Reached() }))
 	switch {
 	case active == 0:
-		return "no router has a session"
+		return control.WeaknessNoSession, "no router has a session"
 	case r.Downtime.Recurs():
-		return keepsFailing
+		return control.WeaknessKeepsFailing, keepsFailing
 	case len(s.addressesOf(r).LeftOut) > 0:
-		return s.addressesOf(r).LeftOut[0].Address.String() + " is unreachable, so DNS leaves it out"
+		return control.WeaknessAddressLeftOut, s.addressesOf(r).LeftOut[0].Address.String() + " is unreachable, so DNS leaves it out"
 	case active < r.Plan.Wanted:
-		return fmt.Sprintf("%d of %d nodes are active", active, r.Plan.Wanted)
+		return control.WeaknessFewActive, fmt.Sprintf("%d of %d nodes are active", active, r.Plan.Wanted)
 	case active == 1 && len(r.Plan.Candidates) > 1 && !slices.ContainsFunc(r.Plan.Candidates, standsBy):
-		return "no standby"
+		return control.WeaknessNoStandby, "no standby"
 	case active == 1 && s.hasOnlyBlockedStandbys(r):
-		return "every standby is blocked"
+		return control.WeaknessStandbysBlocked, "every standby is blocked"
 	case slices.ContainsFunc(s.handovers(r), func(h control.Handover) bool { return h.State == string(cluster.HandoverBackup) }):
-		return "a site uses a backup route"
+		return control.WeaknessBackupRoute, "a site uses a backup route"
 	}
-	return ""
+	return "", ""
 }
 
 func (s *Snapshot) roles(r *Service, v *control.Service) map[string]control.Role {

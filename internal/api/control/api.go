@@ -132,6 +132,8 @@ type Service struct {
 	Summary string          `json:"summary,omitempty"` // why it is not up
 	Roles   map[string]Role `json:"roles,omitempty"`   // of the nodes in its order
 
+	Weakness Weakness `json:"-"` // the lack of redundancy that Summary names, for the status page
+
 	Delivery     Delivery   `json:"delivery,omitempty"`     // State without the redundancy; read it with Delivered
 	FailingSince time.Time  `json:"failing_since,omitzero"` // the earliest sign of the failure, while clients fail
 	Evidence     []Evidence `json:"evidence,omitempty"`     // what State rests on, for each VIP, site and port

@@ -11,6 +11,20 @@ const (
 	StateUnverified ServiceState = "unverified" // nothing shows whether it is served
 )
 
+// Weakness is what a service lacks although no client is known to fail now.
+type Weakness string
+
+// The weaknesses of a service.
+const (
+	WeaknessNoSession       Weakness = "no-session"       // the routers forward by a route whose session has ended
+	WeaknessKeepsFailing    Weakness = "keeps-failing"    // brief outages keep returning
+	WeaknessAddressLeftOut  Weakness = "address-left-out" // DNS leaves out an unreachable address
+	WeaknessFewActive       Weakness = "few-active"       // fewer nodes are active than should be
+	WeaknessNoStandby       Weakness = "no-standby"
+	WeaknessStandbysBlocked Weakness = "standbys-blocked"
+	WeaknessBackupRoute     Weakness = "backup-route"
+)
+
 // Role is a node's part in a service.
 type Role string
 
