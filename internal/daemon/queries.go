@@ -104,6 +104,9 @@ func (q *queries) Foresee(ctx context.Context, failures []string) (services.Outl
 	return out, err
 }
 
+// heldFetchWait is how long Held waits for the peers' journals. A peer that has just died must not delay the status page.
+const heldFetchWait = 300 * time.Millisecond
+
 // Held returns the history of each service's active nodes. It fetches the peers' journals first: without the record of
 // a recent takeover, the new node would appear to have always been active.
 func (q *queries) Held(ctx context.Context, since time.Time) ([]control.Held, error) {
@@ -123,23 +126,18 @@ func (q *queries) Held(ctx context.Context, since time.Time) ([]control.Held, er
 			}
 		}
 	}
-	q.journals.Fetch(ctx)
+	fetch, cancel := context.WithTimeout(ctx, heldFetchWait)
+	defer cancel()
+	q.journals.Fetch(fetch)
 	return journal.Holders(q.journal.kept.Recent(), since, present), nil
 }
 
-// Outages returns the periods after since in which the clients of a service were not served. It uses only the records
-// in memory.
-func (q *queries) Outages(since time.Time) (periods []control.Held) {
+// Summary returns the outages and handovers after since. It uses only the records in memory.
+func (q *queries) Summary(since time.Time) journal.Summary {
 	if q.journal.kept == nil {
-		return nil
+		return journal.Summary{}
 	}
-	now := time.Now()
-	for _, service := range journal.AvailabilityOf(q.journal.kept.Recent(), since, now) {
-		for _, outage := range service.Outages {
-			periods = append(periods, control.Held{Service: service.Service, From: outage.From, To: outage.To})
-		}
-	}
-	return periods
+	return journal.Summarise(q.journal.kept.Recent(), since, time.Now())
 }
 
 // Events returns the events after since, and waits if there are none.

@@ -16,6 +16,8 @@ type alarmLine struct {
 	Hosts    []string // its nodes, unless its subject names them or the cluster has only one
 	Likewise []string // the subjects of the repeats
 	Drift    bool     // different configurations may be the cause
+
+	page *view
 }
 
 // alarmSection holds the faults with one code and cause, so that hundreds of them hide neither other faults nor the services.
@@ -46,20 +48,23 @@ func (s alarmSection) Colour() string {
 }
 
 // groupAlarms lists the faults of the whole cluster by code and cause, the most urgent first.
+// The headline chooses among those faults and the signs.
 func (v *view) groupAlarms() {
-	v.faults = control.Faults(v.clusterAlarms(), v.Node)
-	slices.SortStableFunc(v.faults, func(a, b control.Fault) int {
-		return cmp.Or(cmp.Compare(b.Worst.Rank(), a.Worst.Rank()), cmp.Compare(impactOf(&b), impactOf(&a)))
-	})
-	v.Raised = len(v.faults)
-	for i := range v.faults {
-		f := &v.faults[i]
+	alarms := v.clusterAlarms()
+	raised := rankFaults(alarms, v.Node)
+	v.faults = raised
+	if signs := v.signs(alarms); signs != nil {
+		v.faults = rankFaults(slices.Concat(alarms, signs), v.Node)
+	}
+	v.Raised = len(raised)
+	for i := range raised {
+		f := &raised[i]
 		at := slices.IndexFunc(v.Alarms, func(s alarmSection) bool { return s.Code == f.Code && s.Cause == f.Cause && s.Worst == f.Worst })
 		if at < 0 {
 			at = len(v.Alarms)
 			v.Alarms = append(v.Alarms, alarmSection{Code: f.Code, Cause: f.Cause, Worst: f.Worst})
 		}
-		line := newAlarmLine(&f.AlarmGroup, f.Repeats)
+		line := v.newAlarmLine(&f.AlarmGroup, f.Repeats)
 		line.Drift = v.Differences != nil && f.Row().FromDrift
 		if len(v.Hosts) == 1 {
 			line.Hosts = nil
@@ -68,24 +73,50 @@ func (v *view) groupAlarms() {
 	}
 }
 
+// rankFaults returns the faults behind some alarms, the most urgent first.
+func rankFaults(alarms []control.Alarm, self string) []control.Fault {
+	faults := control.Faults(alarms, self)
+	slices.SortStableFunc(faults, func(a, b control.Fault) int {
+		return cmp.Or(cmp.Compare(b.Worst.Rank(), a.Worst.Rank()), cmp.Compare(impactOf(&b), impactOf(&a)))
+	})
+	return faults
+}
+
+// isLostSite reports whether an alarm says that no node of a site responds.
+func isLostSite(a *control.Alarm) bool {
+	return a.Code == control.AlarmNodeDead && a.Cause == alarm.CauseSiteLost
+}
+
 // groupsOf returns the leading alarms of a fault, and those that they have caused.
 func groupsOf(f *control.Fault) []control.AlarmGroup {
 	return slices.Concat([]control.AlarmGroup{f.AlarmGroup}, f.Repeats, f.Followers)
 }
 
 // impactOf returns the worst condition into which a fault puts a service. A fault for which services move reduces their redundancy.
+// A lost site leaves none against the loss of another site.
 func impactOf(f *control.Fault) (worst alarm.Condition) {
+	if isLostSite(&f.Alarm) {
+		worst = alarm.NoStandby
+	}
 	for _, g := range groupsOf(f) {
 		worst = max(worst, g.Row().Headline)
-		if alarm.CausesFailover(g.Code) {
+		if movesServices(g.Code) {
 			worst = max(worst, alarm.ReducedRedundancy)
 		}
 	}
 	return worst
 }
 
-func newAlarmLine(g *control.AlarmGroup, repeats []control.AlarmGroup) alarmLine {
-	line := alarmLine{AlarmGroup: g, Hosts: g.Nodes}
+// movesServices reports whether the services of a node move to another for an alarm or a sign.
+func movesServices(code string) bool {
+	return alarm.CausesFailover(code) || code == signNodeStopped || code == signNodeStopping
+}
+
+// Sites returns the sites that the alarm says are lost.
+func (a alarmLine) Sites() []string { return a.page.sitesLostIn(a.AlarmGroup) }
+
+func (v *view) newAlarmLine(g *control.AlarmGroup, repeats []control.AlarmGroup) alarmLine {
+	line := alarmLine{AlarmGroup: g, Hosts: g.Nodes, page: v}
 	if len(g.Members) == 1 && (control.Shared(g.Code) || slices.Contains(g.Nodes, g.What)) {
 		line.Hosts = nil
 	}
@@ -110,7 +141,7 @@ func (a alarmLine) followerLines() (lines []alarmLine) {
 		kinds[at] = append(kinds[at], g)
 	}
 	for _, kind := range kinds {
-		lines = append(lines, newAlarmLine(&kind[0], kind[1:]))
+		lines = append(lines, a.page.newAlarmLine(&kind[0], kind[1:]))
 	}
 	return lines
 }

@@ -9,6 +9,13 @@ import (
 	"rhid/services"
 )
 
+// The page tells these roles apart. The API has them as drained or failed.
+const (
+	roleStopped     control.Role = "stopped"
+	roleStopping    control.Role = "stopping"
+	roleMaintenance control.Role = "maintenance"
+)
+
 // cell shows a node's role for a service.
 type cell struct {
 	Node, Site string
@@ -17,6 +24,8 @@ type cell struct {
 	Place      int  // in the takeover order, from 1; zero if the order lacks the node
 	Share      int  // percent, during a traffic shift
 	Role       control.Role
+	Reason     services.Code // for the role; Why has it in English, with its evidence
+	Handover   string        // the state of the node's handover, if that is what Why describes
 
 	// Clients says how the clients fare at a node that announces the service, or at which they fail. Otherwise it is empty.
 	Clients     control.Delivery
@@ -59,7 +68,26 @@ func (v *view) cells(e *control.Explanation, perSite bool) []cell {
 	markHolders(at, &e.Service)
 	markClients(at, &e.Service)
 	markReadiness(at, &e.Service)
+	for i := range out {
+		out[i].Role = exactRole(&out[i])
+	}
 	return out
+}
+
+// exactRole returns the role of a cell's node. It calls a node drained only if an operator has drained it.
+func exactRole(c *cell) control.Role {
+	switch {
+	case c.Role != control.RoleDrained && c.Role != control.RoleFailed:
+		return c.Role
+	case c.Reason == codeStopped:
+		return roleStopped
+	case c.Reason == services.CodeStopping:
+		return roleStopping
+	case c.Reason == services.CodeMaintenance:
+		return roleMaintenance
+	default:
+		return c.Role
+	}
 }
 
 // markReadiness shows the verdicts of the standby probes. A standby that would not accept clients is not promised to take over.
@@ -101,6 +129,7 @@ func markCandidates(at map[string]*cell, e *control.Explanation, perSite bool) {
 			continue
 		}
 		to.Why = string(c.Reason.Code) + ": " + c.Reason.Evidence
+		to.Reason = c.Reason.Code
 		to.Role = e.Service.Roles[c.Node]
 		to.Place = c.Place + 1
 		site := ""
@@ -142,6 +171,7 @@ func markHolders(at map[string]*cell, s *control.Service) {
 		if to := at[h.Node]; to != nil && to.Word == "leaving" {
 			to.Word = handoverWord(cluster.Handover(h.State))
 			to.Why = h.Detail
+			to.Handover = h.State
 		}
 	}
 }

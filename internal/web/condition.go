@@ -75,8 +75,8 @@ func (v *view) assessNames() {
 // Colour returns the headline's colour. It follows the worst alarm, so that lost redundancy does not mask a critical alarm.
 func (v *view) Colour() string {
 	switch {
-	case len(v.Alarms) > 0 && !v.Worst.AffectsClients():
-		return v.Alarms[0].Colour()
+	case len(v.faults) > 0 && !v.Worst.AffectsClients():
+		return alarmSection{Worst: v.faults[0].Worst}.Colour()
 	case v.Worst != alarm.Healthy:
 		return v.Worst.Colour()
 	case v.Known && v.AllUp():
@@ -84,6 +84,35 @@ func (v *view) Colour() string {
 	default:
 		return "grey"
 	}
+}
+
+// IsBanner reports whether the headline's colour fills the header. It does for any fault that concerns a service or a node.
+func (v *view) IsBanner() bool {
+	isSerious := func(f control.Fault) bool { return f.Worst == alarm.Critical || impactOf(&f) > alarm.Healthy }
+	return v.Worst != alarm.Healthy || slices.ContainsFunc(v.faults, isSerious)
+}
+
+// LostSites returns the sites of which no node responds.
+func (v *view) LostSites() (sites []string) {
+	for i := range v.faults {
+		for _, g := range groupsOf(&v.faults[i]) {
+			sites = append(sites, v.sitesLostIn(&g)...)
+		}
+	}
+	slices.Sort(sites)
+	return slices.Compact(sites)
+}
+
+// IsLost reports whether no node of a site responds.
+func (v *view) IsLost(site string) bool { return slices.Contains(v.LostSites(), site) }
+
+func (v *view) sitesLostIn(g *control.AlarmGroup) (sites []string) {
+	for _, h := range v.Hosts {
+		if isLostSite(&g.Alarm) && h.Site != "" && slices.Contains(g.Nodes, h.Name) && !slices.Contains(sites, h.Site) {
+			sites = append(sites, h.Site)
+		}
+	}
+	return sites
 }
 
 // AllUp reports whether every service is up.

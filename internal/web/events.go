@@ -10,6 +10,7 @@ import (
 
 	"rhid/internal/alarm"
 	"rhid/internal/api/control"
+	"rhid/internal/audit/journal"
 	"rhid/services"
 )
 
@@ -26,6 +27,7 @@ type eventLine struct {
 
 	nodes    map[string]time.Time // when each node last recorded it
 	subjects map[string]bool
+	isRemote bool // It is a cluster-wide alarm that only other nodes have recorded.
 }
 
 // eventLog turns the nodes' events, which it takes oldest first, into the lines of the page.
@@ -34,31 +36,66 @@ type eventLog struct {
 	lines      []*eventLine
 	latest     map[happening]*eventLine
 	announcing map[string]map[string]bool // by node and service
-	listed     map[announcement]bool      // the announcements that have a line, and whose end has none yet
+	listed     map[announcement]bool      // the announcements whose end deserves a line, and has none yet
+	withdrawn  map[announcement]*eventLine
+	ownAlarms  map[alarmChange][]time.Time // when this node has recorded cluster-wide alarms
 }
 
 // announcement is one node's route of a service.
 type announcement struct{ node, service string }
+
+// alarmChange is the beginning or the end of an alarm, whichever node has recorded it.
+type alarmChange struct{ code, subject, what string }
 
 // happening is what the events of one line have in common.
 type happening struct {
 	kind, what, code, detail string
 	cause                    alarm.Cause
 	from, to                 string // the nodes of a move
-	drill                    bool
+	drill, remote            bool
 }
 
-// events lists the latest moves, alarms and operators' commands. `rhid events` has all the rest.
+// events lists the latest moves, outages, alarms and operators' commands, and counts the older ones.
 func (v *view) events(recorded []control.Event) {
 	log := eventLog{
 		self: v.Node, latest: map[happening]*eventLine{}, announcing: map[string]map[string]bool{}, listed: map[announcement]bool{},
+		withdrawn: map[announcement]*eventLine{}, ownAlarms: map[alarmChange][]time.Time{},
 	}
-	for _, e := range v.clusterEvents(recorded) {
+	v.addMotives(recorded)
+	all := v.clusterEvents(recorded)
+	for i := range all {
+		if e := &all[i]; e.Kind == "alarm" && e.Node == v.Node && control.Shared(e.Code) {
+			change := alarmChange{code: e.Code, subject: e.Subject, what: e.What}
+			log.ownAlarms[change] = append(log.ownAlarms[change], e.Time)
+		}
+	}
+	for _, e := range all {
 		log.take(e)
 	}
 	for _, line := range slices.Backward(log.lines) {
-		if len(line.subjects) > 0 && len(v.Events) < maxEvents {
+		switch {
+		case len(line.subjects) == 0:
+		case len(v.Events) < maxEvents:
 			v.Events = append(v.Events, line)
+		default:
+			v.OmittedEvents++
+		}
+	}
+}
+
+// addMotives replaces the code of each withdrawal that says only that another node is better, if the journal knows why it is.
+func (v *view) addMotives(recorded []control.Event) {
+	type withdrawal struct {
+		announcement
+		at int64
+	}
+	motives := map[withdrawal]journal.Motive{}
+	for _, h := range v.summary.Handovers {
+		motives[withdrawal{announcement{node: h.Node, service: h.Service}, h.Withdrawn.UnixNano()}] = h.Motive
+	}
+	for i := range recorded {
+		if e := &recorded[i]; e.Kind == "service" && e.What == "withdraw" {
+			e.Code = cmp.Or(string(motives[withdrawal{announcement{node: e.Node, service: e.Subject}, e.Time.UnixNano()}]), e.Code)
 		}
 	}
 }
@@ -85,6 +122,7 @@ func (v *view) clusterEvents(recorded []control.Event) []control.Event {
 			all[i].Time = all[i].Time.Add(-commandDelay)
 		}
 	}
+	all = append(all, v.outageEvents()...)
 	slices.SortStableFunc(all, func(a, b control.Event) int { return a.Time.Compare(b.Time) })
 	return all
 }
@@ -96,16 +134,18 @@ func (l *eventLog) take(e control.Event) {
 	case control.EventFailover:
 		// The failover says more than the announcement and the withdrawal of which it consists.
 		from := happeningOf(e).from
-		l.retract(happening{kind: "service", what: "announce", to: e.Node}, e, sameHappening)
-		l.retract(happening{kind: "service", what: "withdraw", to: from}, e, sameHappening)
+		retract(l.latest[happening{kind: "service", what: "announce", to: e.Node}], e, sameHappening)
+		retract(l.withdrawn[announcement{node: from, service: e.Subject}], e, sameHappening)
 		delete(l.listed, announcement{node: from, service: e.Subject})
 		e.Detail = ""
 		l.merge(e, sameHappening)
 	case "alarm":
-		if e.Node == l.self || !control.Shared(e.Code) { // every node records a cluster-wide alarm
+		if !l.repeatsOwnAlarm(e) {
 			e.Detail = ""
 			l.merge(e, sameHappening)
 		}
+	case eventOutage:
+		l.merge(e, time.Second)
 	case "intent":
 		l.merge(e, 0) // only the node that received the command records it
 	case control.EventDrill:
@@ -116,6 +156,18 @@ func (l *eventLog) take(e control.Event) {
 	case "daemon":
 		l.takeDaemonEvent(e)
 	}
+}
+
+// isRemote reports whether an event is another node's record of a cluster-wide alarm.
+func (l *eventLog) isRemote(e control.Event) bool {
+	return e.Kind == "alarm" && e.Node != l.self && control.Shared(e.Code)
+}
+
+// repeatsOwnAlarm reports whether another node has recorded a cluster-wide alarm that this node has recorded too.
+// This node lacks those that were raised while it was stopped or cut off, and those that only the affected node records.
+func (l *eventLog) repeatsOwnAlarm(e control.Event) bool {
+	own := l.ownAlarms[alarmChange{code: e.Code, subject: e.Subject, what: e.What}]
+	return l.isRemote(e) && slices.ContainsFunc(own, func(at time.Time) bool { return at.Sub(e.Time).Abs() < sameHappening })
 }
 
 // takeVerdict adds a line when a node begins to announce a service, and another when it withdraws that announcement.
@@ -131,12 +183,16 @@ func (l *eventLog) takeVerdict(e control.Event) {
 	announces := verdict == "announce" && e.Code != string(services.CodeBackup)
 	line := control.Event{Time: e.Time, Node: e.Node, Kind: e.Kind, Subject: e.Subject, What: e.What}
 	own := announcement{node: e.Node, service: e.Subject}
+	_, isKnown := l.announcing[e.Node][e.Subject]
 	switch {
+	case verdict == "hold" && !isKnown: // The announcement is older than the events.
+		l.listed[own] = true
 	case announces && !l.announcing[e.Node][e.Subject]:
 		l.merge(line, time.Second)
 		l.listed[own] = true
 	case verdict == "withdraw" && l.listed[own]:
-		l.merge(line, time.Second)
+		line.Code = e.Code
+		l.withdrawn[own] = l.merge(line, time.Second)
 		delete(l.listed, own)
 	}
 	l.announcing[e.Node][e.Subject] = announces
@@ -146,8 +202,13 @@ func (l *eventLog) takeDaemonEvent(e control.Event) {
 	switch e.What {
 	case control.Started:
 		delete(l.announcing, e.Node)
+		maps.DeleteFunc(l.listed, func(a announcement, _ bool) bool { return a.node == e.Node })
+		e.Detail = ""
+		l.merge(e, sameHappening)
+	case "draining": // the first phase of a stop
+		l.merge(e, sameHappening)
 	case "rolled-out", "rollout-undone":
-		l.retract(happening{kind: e.Kind, what: "reloaded"}, e, sameChange)
+		retract(l.latest[happening{kind: e.Kind, what: "reloaded"}], e, sameChange)
 		e.Detail = cmp.Or(e.Brief, e.Detail) // It names the operator and the reason, without the configuration's hash.
 		l.merge(e, sameChange)
 	case "reloaded", "reload-refused", "confirmed", "rolled-back", "rotated", "rotation failed", "added here", "new key trusted":
@@ -157,19 +218,21 @@ func (l *eventLog) takeDaemonEvent(e control.Event) {
 }
 
 // merge adds an event to the latest line of the same happening, if that began within the window. Otherwise it begins a line.
-func (l *eventLog) merge(e control.Event, window time.Duration) {
+func (l *eventLog) merge(e control.Event, window time.Duration) *eventLine {
 	key := happeningOf(e)
+	key.remote = l.isRemote(e)
 	line := l.latest[key]
 	isRecent := line != nil && len(line.subjects) > 0 && e.Time.Sub(line.Time) < window
 	// A node records one happening for all its subjects at once, so a later event for the same subject is a new one.
 	isRepeated := isRecent && line.subjects[e.Subject] && line.recordedBefore(e)
 	if !isRecent || isRepeated {
-		line = &eventLine{Event: e, nodes: map[string]time.Time{}, subjects: map[string]bool{}}
+		line = &eventLine{Event: e, nodes: map[string]time.Time{}, subjects: map[string]bool{}, isRemote: key.remote}
 		l.lines = append(l.lines, line)
 		l.latest[key] = line
 	}
 	line.nodes[e.Node] = e.Time
 	line.subjects[e.Subject] = true
+	return line
 }
 
 // recordedBefore reports that the line has an earlier event of the same node.
@@ -178,9 +241,9 @@ func (line *eventLine) recordedBefore(e control.Event) bool {
 	return known && at.Before(e.Time)
 }
 
-// retract removes the subject of e from a recent line that was only a step towards e.
-func (l *eventLog) retract(step happening, e control.Event, window time.Duration) {
-	if line := l.latest[step]; line != nil && e.Time.Sub(line.Time) < window {
+// retract removes the subject of e from a recent line that was only a step towards e. The line may be nil.
+func retract(line *eventLine, e control.Event, window time.Duration) {
+	if line != nil && e.Time.Sub(line.Time) < window {
 		delete(line.subjects, e.Subject)
 	}
 }
@@ -193,6 +256,9 @@ func happeningOf(e control.Event) happening {
 		key.from = fields.AffectedNode
 		key.to = e.Node
 	}
+	if e.Kind == eventOutage {
+		key.detail = formatLength(e.Time.Sub(e.Onset))
+	}
 	return key
 }
 
@@ -201,20 +267,31 @@ func happeningOf(e control.Event) happening {
 func (c catalogue) describeEvent(line *eventLine) string {
 	key := happeningOf(line.Event)
 	sentence := cmp.Or(c.lookup("event", line.Kind+"."+line.What), c["event.other"])
-	if reason := c.lookup("because", line.Code); line.Kind == control.EventFailover && reason != "" {
+	isMove := line.Kind == control.EventFailover || line.Kind == "service"
+	if reason := c.lookup("because", line.Code); isMove && reason != "" {
 		sentence = c.format("page.because", sentence, reason)
 	}
 	nodes := c.listNames(maps.Keys(line.nodes))
 	subjects := c.listNames(maps.Keys(line.subjects))
 	namesItsNode := line.Subject == line.Node || strings.HasSuffix(line.Subject, "@"+line.Node)
-	if line.Kind == "alarm" && !control.Shared(line.Code) && !namesItsNode {
+	switch {
+	case line.Kind != "alarm", namesItsNode:
+	case line.isRemote:
+		subjects = c.format("event.seen-from", subjects, nodes)
+	case !control.Shared(line.Code):
 		subjects = c.format("page.on-nodes", subjects, nodes)
 	}
 	// One pass replaces all placeholders, so that a name which looks like one stays as it is.
 	return strings.NewReplacer(
-		"{node}", nodes, "{subject}", subjects, "{what}", line.What,
+		"{node}", nodes, "{subject}", subjects, "{what}", line.What, "{length}", c.withUnits(formatLength(line.Time.Sub(line.Onset))),
 		"{from}", cmp.Or(key.from, c["event.unnamed-node"]), "{alarm}", c.alarmTitle(line.Code, key.cause),
 	).Replace(sentence)
+}
+
+// describeCommand returns the detail of a line. That of a command has its target, its operator and the operator's reason, which
+// all stay as they are. Only the word before the operator's name is translated.
+func (c catalogue) describeCommand(line *eventLine) string {
+	return strings.Replace(line.Detail, "by "+line.Who, c.format("event.by", line.Who), 1)
 }
 
 // listNames names the first few in alphabetical order, and counts the rest.

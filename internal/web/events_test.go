@@ -9,6 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"rhid/internal/api/control"
+	"rhid/internal/audit/journal"
 )
 
 // parseEvents reads one event from each line: time|node|kind|subject|what|code|detail|brief. A failover is from the node a.
@@ -120,7 +121,7 @@ func TestWithdrawalEndsAListedAnnouncement(t *testing.T) {
 		6s|b|service|atm|withdraw|drained
 		7s|c|service|atm|announce|backup
 		8s|c|service|atm|withdraw|better-node`,
-		"b has withdrawn atm", "a now announces atm", "b now announces atm")
+		"b has withdrawn atm: another node ranks higher", "a now announces atm", "b now announces atm")
 }
 
 func TestFailoverIncludesItsWithdrawal(t *testing.T) {
@@ -132,4 +133,44 @@ func TestFailoverIncludesItsWithdrawal(t *testing.T) {
 			62s|b|failover|atm|taken over|check-down`,
 			"atm failed over to b from a: its health check failed", "a now announces atm")
 	}
+}
+
+func TestAlarmsOfOtherNodesAreListed(t *testing.T) {
+	wantEventLines(t, `
+		0s|a|alarm|atm@a|begins|cannot-serve
+		60s|b|alarm|a|begins|node-dead
+		61s|c|alarm|a|begins|node-dead
+		61s|a|alarm|b|begins|node-dead
+		61s|a|alarm|c|begins|node-dead`,
+		"Alarm for b, c, seen from a: A node does not respond", "Alarm for a: A node does not respond", "Alarm for atm@a: A node cannot serve")
+}
+
+func TestStopIsListedWithItsReason(t *testing.T) {
+	wantEventLines(t, `
+		1s|a|daemon|a|draining
+		1s|a|service|atm|hold|handover
+		1s|b|service|atm|announce|chosen
+		3s|a|service|atm|withdraw|stopping
+		4s|a|daemon|a|stopping
+		60s|a|daemon|a|started||version 1
+		61s|a|service|atm|withdraw|not-checked`,
+		"rhid started on a", "a has withdrawn atm: rhid is stopping there", "b now announces atm", "rhid was told to stop on a")
+}
+
+func TestFailBackIsListedWithItsReason(t *testing.T) {
+	events := parseEvents(t, `
+		0s|b|service|atm|announce|chosen
+		9s|b|service|atm|withdraw|better-node`)
+	v := newView(busy(t, 1), "")
+	v.summary.Handovers = []journal.Handover{{Service: "atm", Node: "b", Withdrawn: events[1].Time, Motive: journal.MotiveFailback}}
+	v.events(events)
+	wantOnPage(t, "en", v, "b has withdrawn atm: fail-back to the preferred node")
+	wantOnPage(t, "zh", v, "b 已撤销 atm 的路由：回切到首选节点")
+}
+
+func TestEventsSayWhenTheyAreCut(t *testing.T) {
+	v := newView(busy(t, 1), "")
+	v.events(parseEvents(t, strings.Repeat("0s|a|intent|node:a|drain set||by li: by li's order\n", maxEvents+4)))
+	wantOnPage(t, "en", v, "Earlier events that are not listed: 4.")
+	wantOnPage(t, "zh", v, "操作人 li: by li&#39;s order", "另有 4 条更早的事件未列出")
 }

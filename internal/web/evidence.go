@@ -93,6 +93,24 @@ func (r row) ListedEvidence() []evidenceRow {
 // OmittedEvidence counts the ports that ListedEvidence leaves out.
 func (r row) OmittedEvidence() int { return len(r.Evidence) - len(r.ListedEvidence()) }
 
+// portName returns a port with its VIP, as in "192.0.2.1 TCP 443". Either may be missing.
+func portName(vip netip.Prefix, port int, isUDP bool) string {
+	var words []string
+	if vip.IsSingleIP() {
+		words = append(words, vip.Addr().String())
+	} else if vip.IsValid() {
+		words = append(words, vip.String())
+	}
+	protocol := "TCP"
+	if isUDP {
+		protocol = "UDP"
+	}
+	if port != 0 {
+		words = append(words, protocol+"\u00a0"+strconv.Itoa(port))
+	}
+	return strings.Join(words, " ")
+}
+
 // describeEvidence says in a few words what a port's state rests on.
 func (c catalogue) describeEvidence(e control.Evidence) string {
 	key := string(e.Basis)

@@ -51,7 +51,7 @@ func TestMapShowsTheEvidenceOfFailingPortsFirst(t *testing.T) {
 	last.State = control.StateDown
 	last.Basis = control.BasisClientsFail
 	last.Cause = alarm.CauseNoListener
-	wantOnPage(t, "en", viewOf(s), "1 more ports", "10.0.0.1 TCP&nbsp;5", `colspan="2"`, "a service probe connects at lb-2",
-		`colspan="1" class="first is-down"`, "clients fail at lb-2: nothing listens there", "TCP&nbsp;1", `colspan="3"`)
+	wantOnPage(t, "en", viewOf(s), "1 more ports", "10.0.0.1 TCP\u00a05", `colspan="2"`, "a service probe connects at lb-2",
+		`colspan="1" class="first is-down"`, "clients fail at lb-2: nothing listens there", "TCP\u00a01", `colspan="3"`)
 	wantOnPage(t, "zh", viewOf(s), "服务探测在 lb-2 连接成功", "客户端在 lb-2 失败：该处没有监听")
 }

@@ -2,7 +2,9 @@ package web
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
+	"time"
 
 	"rhid/internal/api/control"
 )
@@ -17,7 +19,9 @@ const (
 type finding struct {
 	Services []string
 	State    control.ServiceState
-	Summary  string           // from the service's report, in English
+	Summary  string // from the service's report, in English
+	Weakness control.Weakness
+	FailsFor time.Duration    // the longest time for which the clients of one of the services have been failing
 	Evidence control.Evidence // the entry that shows it best; zero if the services only lack redundancy
 }
 
@@ -54,25 +58,37 @@ func (v *view) servicesIn(state control.ServiceState) (names []string) {
 	return names
 }
 
-// Findings returns the most urgent reasons for which services are not up. Services with the same summary share one.
-func (v *view) Findings() []finding {
+// findingList is the most urgent reasons for which services are not up.
+type findingList struct {
+	Listed  []finding
+	Omitted int // the services of the other findings
+}
+
+// Findings returns why services are not up. Services with the same summary and the same kind of evidence share a finding.
+func (v *view) Findings() findingList {
 	var findings []finding
-	index := map[[2]string]int{}
+	index := map[string]int{}
 	for i := range v.Status.Services {
 		s := &v.Status.Services[i]
 		if s.State == control.StateUp {
 			continue
 		}
-		key := [2]string{string(s.State), s.Summary}
+		e := v.tellingEvidence(s)
+		key := fmt.Sprintln(s.State, s.Summary, e.Basis, e.Cause, e.Site)
 		if _, known := index[key]; !known {
 			index[key] = len(findings)
-			findings = append(findings, finding{State: s.State, Summary: s.Summary, Evidence: v.tellingEvidence(s)})
+			findings = append(findings, finding{State: s.State, Summary: s.Summary, Weakness: s.Weakness, Evidence: e})
 		}
 		f := &findings[index[key]]
 		f.Services = append(f.Services, s.Name)
+		f.FailsFor = max(f.FailsFor, v.failsFor(s))
 	}
 	slices.SortStableFunc(findings, func(a, b finding) int { return cmp.Compare(a.rank(), b.rank()) })
-	return findings[:min(len(findings), maxFindings)]
+	list := findingList{Listed: findings[:min(len(findings), maxFindings)]}
+	for _, f := range findings[len(list.Listed):] {
+		list.Omitted += len(f.Services)
+	}
+	return list
 }
 
 // rank puts failing clients first, then missing evidence, and missing redundancy last.

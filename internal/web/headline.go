@@ -24,13 +24,14 @@ const (
 // headline is the most urgent fault, and what it has done to the services.
 type headline struct {
 	fault *control.Fault
+	sites []string // that the fault says are lost
 	moves []move
 
 	worst    alarm.Condition // the worst condition of the services, if the fault explains it
 	affected []string        // the services in that condition
 	total    bool            // every service is down
 
-	isOnlyUnheard bool // The fault is a silent node whose routes still serve.
+	isOnlyUnheard bool // The fault is a silent node whose routes still serve, or a site that may never have run.
 }
 
 // move lists the services that have moved to the same nodes.
@@ -42,8 +43,8 @@ func (v *view) Headline() *headline {
 	if len(v.faults) == 0 {
 		return nil
 	}
-	f := &v.faults[0]
-	h := &headline{fault: f, moves: v.movesFor(f)}
+	f := v.leadingFault()
+	h := &headline{fault: f, sites: v.sitesLostIn(&f.AlarmGroup), moves: v.movesFor(f)}
 	isAffected := func(g control.AlarmGroup) bool {
 		condition := g.Row().Headline
 		return (condition == v.Worst || condition.AffectsClients()) && slices.Contains(v.Affected, g.Service)
@@ -59,7 +60,17 @@ func (v *view) Headline() *headline {
 		h.total = v.Total()
 	}
 	h.isOnlyUnheard = f.Code == control.AlarmNodeDead && slices.ContainsFunc(f.Nodes, v.isActiveAnywhere)
+	h.isOnlyUnheard = h.isOnlyUnheard || slices.ContainsFunc(h.sites, v.isSilent)
 	return h
+}
+
+// leadingFault returns the most urgent fault. A lost site comes before any other under which clients are served.
+func (v *view) leadingFault() *control.Fault {
+	at := slices.IndexFunc(v.faults, func(f control.Fault) bool { return isLostSite(&f.Alarm) })
+	if at < 0 || v.faults[0].Worst == alarm.Critical {
+		at = 0
+	}
+	return &v.faults[at]
 }
 
 // namesCause reports whether an alarm about failing clients also says why they fail.
@@ -109,7 +120,7 @@ type failure struct {
 // failuresOf returns the alarms of a fault for which services move.
 func failuresOf(f *control.Fault) (failures []failure) {
 	for _, g := range groupsOf(f) {
-		if !alarm.CausesFailover(g.Code) {
+		if !movesServices(g.Code) {
 			continue
 		}
 		for i, node := range g.Nodes {
@@ -155,6 +166,13 @@ func (c catalogue) describeHeadline(h *headline) string {
 
 // describeFault returns the sentence with the key fault.CODE.CAUSE or fault.CODE. A fault without one is named by its alarm's title.
 func (c catalogue) describeFault(h *headline) string {
+	if h.sites != nil {
+		key := "fault.site-lost"
+		if h.isOnlyUnheard {
+			key = "fault.site-unheard"
+		}
+		return fmt.Sprintf(c.inflect(key, len(h.sites)), c.listNames(slices.Values(h.sites)))
+	}
 	f := h.fault
 	nodes := map[string]bool{}
 	services := map[string]bool{}

@@ -4,12 +4,14 @@ import (
 	"context"
 	"time"
 
+	"rhid/cluster"
 	"rhid/internal/report"
 )
 
 const (
 	peerQueryInterval = 3 * time.Second        // minimum interval between queries to one peer, across all clients
 	firstResponseWait = 300 * time.Millisecond // how long a page waits for a peer's first response
+	reportLifetime    = 10 * time.Second       // A report is dropped if no client has caused a new query for this long.
 )
 
 // host is one node's local report.
@@ -35,11 +37,11 @@ type peerQuery struct {
 func (s *server) hosts(ctx context.Context, own host, nodes []column) []host {
 	for _, n := range nodes {
 		a := s.others[n.Name]
-		if a == nil {
+		if a == nil || time.Since(a.at) > reportLifetime {
 			a = &peerQuery{last: host{Local: new(report.Local), Node: n.Name, Missing: "a query was sent recently"}, awaitsFirst: true}
 			s.others[n.Name] = a
 		}
-		if n.Name != own.Node && a.answer == nil && time.Since(a.at) >= peerQueryInterval {
+		if n.Name != own.Node && !n.isGone() && a.answer == nil && time.Since(a.at) >= peerQueryInterval {
 			a.at = time.Now()
 			a.answer = make(chan host, 1)
 			go s.ask(context.WithoutCancel(ctx), n.Name, a.answer)
@@ -49,12 +51,26 @@ func (s *server) hosts(ctx context.Context, own host, nodes []column) []host {
 	defer cancel()
 	out := make([]host, len(nodes))
 	for i, n := range nodes {
-		out[i] = own
-		if n.Name != own.Node {
-			out[i] = s.others[n.Name].latest(ctx)
+		switch query := s.others[n.Name]; {
+		case n.Name == own.Node:
+			out[i] = own
+		case n.isGone(): // Its last report would show its sessions and health checks as they were before the fault.
+			query.last = host{
+				Local: &report.Local{Events: query.last.Events}, Node: n.Name, behind: query.last.behind,
+				Missing: "the node is not running, or cannot be reached",
+			}
+			query.at = time.Now().Add(-peerQueryInterval) // It is asked as soon as it returns.
+			out[i] = query.last
+		default:
+			out[i] = query.latest(ctx)
 		}
 	}
 	return out
+}
+
+// isGone reports whether a node is dead or stopped.
+func (c column) isGone() bool {
+	return c.Liveness == string(cluster.Dead) || c.Liveness == string(cluster.Left)
 }
 
 func (s *server) ask(ctx context.Context, node string, answer chan<- host) {

@@ -62,3 +62,21 @@ func TestBrowsersSharePeerQueries(t *testing.T) {
 		<-time.After(peerQueryInterval)
 	})
 }
+
+// The report of a node is not shown after its death, or after a long time in which no browser has asked for it.
+func TestOutdatedReportIsNotShown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := &server{src: &others{}, others: map[string]*peerQuery{}}
+		reportOfB := func(liveness string) host {
+			return s.hosts(t.Context(), host{Node: "a"}, []column{{Node: control.Node{Name: "b", Liveness: liveness}}})[0]
+		}
+		first := reportOfB("alive")
+		<-time.After(time.Hour)
+		if second := reportOfB("alive"); second.Now.Sub(first.Now) != time.Hour {
+			t.Errorf("an hour after a report of %v, the page has one of %v", first.Now, second.Now)
+		}
+		if last := reportOfB("dead"); last.Missing == "" || len(last.Events) == 0 {
+			t.Errorf("the report of a dead node is %+v, want only its last events", last)
+		}
+	})
+}

@@ -82,6 +82,11 @@ func (c catalogue) text(key string) string {
 	return c.label(group, code)
 }
 
+// withUnits translates the units of a duration such as "3m05s".
+func (c catalogue) withUnits(duration string) string {
+	return strings.NewReplacer("d", c["unit.d"], "h", c["unit.h"], "m", c["unit.m"], "s", c["unit.s"]).Replace(duration)
+}
+
 // nameServices lists a few services, and counts more.
 func (c catalogue) nameServices(names []string) string {
 	if len(names) > maxNamesInHeadline {

@@ -49,6 +49,7 @@ func TestEveryCodeHasChineseText(t *testing.T) {
 		"reason": `\w+ +Code`, "because": `\w+ +Code`, "basis": `\w+ +Basis`, "clients": `\w+(?:Partial|Failed|Unverified) +Delivery`,
 		"cause":   `\w+ +Cause`,
 		"session": `\w+ +DownKind`, "state": `\w+ +(?:Liveness|Handover)`,
+		"weakness": `\w+ +Weakness`, "finding": `\w+ +(?:cluster\.)?StandbyFinding`,
 	} {
 		constants := regexp.MustCompile(`(?m)^\t(?:`+declaration+`) += "([^"]+)"`).FindAllStringSubmatch(code, -1)
 		if len(constants) == 0 {
@@ -57,6 +58,9 @@ func TestEveryCodeHasChineseText(t *testing.T) {
 		for _, match := range constants {
 			want(group, match[1])
 		}
+	}
+	for _, match := range regexp.MustCompile(`(?m)^\t\w+ +Motive = "([^"]+)"`).FindAllStringSubmatch(code, -1) {
+		want("because", match[1])
 	}
 	for fitness := range services.Ready + 1 {
 		want("state", fitness)
@@ -92,7 +96,7 @@ func sources(t *testing.T) string {
 	var out strings.Builder
 	root := os.DirFS("../..")
 	for _, dir := range []string{"announce", "checks", "cluster", "services", "internal/api/control", "internal/daemon",
-		"internal/failover", "internal/report", "internal/web"} {
+		"internal/audit/journal", "internal/failover", "internal/report", "internal/web"} {
 		err := fs.WalkDir(root, dir, func(path string, _ fs.DirEntry, err error) error {
 			if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
 				return err

@@ -7,13 +7,11 @@ import (
 	"fmt"
 	"html/template"
 	"net/http"
-	"net/netip"
 	"slices"
 	"strings"
 	"time"
 
 	"rhid/internal/alarm"
-	"rhid/internal/api/control"
 	"rhid/internal/report"
 	"rhid/internal/sys/async"
 )
@@ -57,16 +55,20 @@ func pages() map[string]*template.Template {
 			"services": messages.nameServices,
 			"title":    messages.alarmTitle,
 			"advice":   func(code string, cause alarm.Cause) string { return advise(lang, code, cause) },
-			"age":      report.Age,
+			"age":      func(t, now time.Time) string { return messages.withUnits(report.Age(t, now)) },
+			"length":   func(d time.Duration) string { return messages.withUnits(formatLength(d)) },
 			"clock":    clock,
 			"zone":     func(t time.Time) string { return t.Format("MST -07:00") },
 			"list":     func(all []string) string { return strings.Join(all, ", ") },
-			"vip": func(p netip.Prefix) string {
-				if p.IsSingleIP() {
-					return p.Addr().String()
-				}
-				return p.String()
-			},
+			"port":     portName,
+
+			"english":   messages.isEnglish,
+			"facts":     messages.alarmFacts,
+			"finding":   messages.describeFinding,
+			"readiness": messages.describeReadiness,
+			"tooltip":   messages.describeCell,
+			"serverWhy": messages.serverWhy,
+			"command":   messages.describeCommand,
 		}).ParseFS(files, "page.html"))
 	}
 	return out
@@ -150,13 +152,15 @@ func (s *server) render(r *http.Request) (renderedPage, error) {
 	return p, nil
 }
 
-// buildView collects the page's data from the daemon.
+// buildView collects the page's data from the daemon. The history comes first, because it may wait for the peers, and the
+// snapshot must not grow old meanwhile.
 func (s *server) buildView(ctx context.Context, find string) (*view, error) {
-	snap, err := s.src.Snapshot(ctx)
+	since := time.Now().Add(-timelineWindow)
+	held, err := s.src.Held(ctx, since)
 	if err != nil {
 		return nil, err
 	}
-	held, err := s.src.Held(ctx, snap.Now.Add(-timelineWindow))
+	snap, err := s.src.Snapshot(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -175,12 +179,16 @@ func (s *server) buildView(ctx context.Context, find string) (*view, error) {
 	v.Reports = s.hosts(ctx, host{Local: own, Node: v.Node}, v.Hosts)
 	v.countConnections()
 	if len(snap.Servers) > 0 {
-		v.Servers = listServers(s.servers.latest(ctx, s.src), find)
+		servers := s.servers.latest(ctx, s.src)
+		v.allServers = servers.Servers
+		v.Servers = listServers(servers, find)
 	}
 	v.groupAlarms()
-	v.events(s.src.RecordedEvents())
-	held = slices.DeleteFunc(held, func(h control.Held) bool { return h.Node == "" })
-	v.held = held
-	v.timeline(slices.Concat(held, s.src.Outages(snap.Now.Add(-timelineWindow))))
+	v.summary = s.src.Summary(since)
+	recorded := s.src.RecordedEvents()
+	v.listOutages(recorded)
+	v.events(recorded)
+	v.held = v.reconcile(held)
+	v.timeline(v.held)
 	return v, nil
 }

@@ -13,6 +13,7 @@ import (
 	"rhid/checks"
 	"rhid/cluster"
 	"rhid/internal/api/control"
+	"rhid/internal/audit/journal"
 	"rhid/internal/config/model"
 	"rhid/internal/report"
 	"rhid/internal/sys/conncount"
@@ -103,6 +104,8 @@ func TestTimeline(t *testing.T) {
 
 func (*hostile) RecordedEvents() []control.Event { return nil }
 
-func (*hostile) Outages(time.Time) []control.Held { return nil }
+func (*hostile) Summary(time.Time) journal.Summary {
+	return journal.Summary{Outages: []journal.Outage{{Service: evil, Node: evil, Cause: evil, Restored: time.Now()}}}
+}
 
 func (*hostile) Connections(context.Context) conncount.Counts { return conncount.Counts{} }

@@ -19,6 +19,9 @@ type serverQuery struct {
 }
 
 func (q *serverQuery) latest(ctx context.Context, src Source) control.Servers {
+	if time.Since(q.askedAt) > reportLifetime {
+		*q = serverQuery{}
+	}
 	if q.answer == nil && time.Since(q.askedAt) >= peerQueryInterval {
 		answer := make(chan control.Servers, 1)
 		q.answer = answer

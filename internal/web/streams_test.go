@@ -13,6 +13,7 @@ import (
 
 	"rhid/internal/api/control"
 	"rhid/internal/api/controlhttp"
+	"rhid/internal/audit/journal"
 	"rhid/internal/report"
 	"rhid/internal/sys/conncount"
 )
@@ -109,6 +110,6 @@ func TestBrowsersDoNotUseUpTheRateLimitOfMetrics(t *testing.T) {
 
 func (quiet) RecordedEvents() []control.Event { return nil }
 
-func (quiet) Outages(time.Time) []control.Held { return nil }
+func (quiet) Summary(time.Time) journal.Summary { return journal.Summary{} }
 
 func (quiet) Connections(context.Context) conncount.Counts { return conncount.Counts{} }

@@ -7,8 +7,10 @@ import (
 	"strings"
 	"time"
 
+	"rhid/cluster"
 	"rhid/internal/alarm"
 	"rhid/internal/api/control"
+	"rhid/internal/audit/journal"
 	"rhid/internal/report"
 	"rhid/services"
 )
@@ -34,19 +36,29 @@ type view struct {
 	Announced int
 	Tracks    []track
 	Ticks     []time.Time
+	Gaps      []bar // the times of the timeline that no node has recorded
+	Outages   outageList
 	Reports   []host // local report of each of Hosts
 	Alarms    []alarmSection
 	Raised    int          // lines of the alarm list, including unlisted ones
 	Events    []*eventLine // newest first
 	seen      uint64       // sequence number of this node's latest event
 
+	OmittedEvents int // the older lines, which Events leaves out
+
 	Differences []report.Difference // peers with another configuration
 
 	Worst    alarm.Condition // the worst condition of any service
 	Affected []string        // services in that condition
 
-	faults []control.Fault // of the whole cluster, the most urgent first
+	faults []control.Fault // the alarms and signs of the whole cluster, the most urgent first
+	early  []control.Alarm // of the nodes that have failed too recently for an alarm
 	held   []control.Held  // which node has announced which service in the time of the timeline
+
+	// These fields ignore the search.
+	explained  map[string]*control.Explanation // by service
+	allServers []control.Server
+	summary    journal.Summary
 
 	namesInHeadline bool // Affected lists DNS names instead of services
 }
@@ -86,8 +98,12 @@ func newView(s *report.Snapshot, find string) *view {
 	v.Names = listNames(st.DNS, find)
 	conditions := v.assessServices()
 	v.assessNames()
+	v.early = report.Early(s, &st)
+	v.explained = make(map[string]*control.Explanation, len(explained))
 	for i := range explained {
 		e := &explained[i]
+		v.explainStops(e)
+		v.explained[e.Service.Name] = e
 		if slices.ContainsFunc(e.Service.Holders, control.Holder.Reached) {
 			v.Announced++
 		}
@@ -109,6 +125,21 @@ func newView(s *report.Snapshot, find string) *view {
 		v.Services[i].Evidence = v.evidenceRows(&v.Services[i].Service)
 	}
 	return v
+}
+
+// codeStopped is the page's reason for a node whose daemon was stopped. The election knows only that the node is absent.
+const codeStopped services.Code = "stopped"
+
+// explainStops gives the nodes that were stopped their own reason, so that they are not taken for dead.
+func (v *view) explainStops(e *control.Explanation) {
+	for _, h := range v.Hosts {
+		at := slices.IndexFunc(e.Decision.Candidates, func(c services.Candidate) bool { return c.Node == h.Name })
+		if at >= 0 && h.Liveness == string(cluster.Left) {
+			e.Decision.Candidates = slices.Clone(e.Decision.Candidates) // They belong to the snapshot.
+			e.Decision.Candidates[at].Reason = services.Reason{Code: codeStopped, Evidence: "rhid was stopped there"}
+			e.Decision.Candidates[at].Remedy = "the daemon is started again"
+		}
+	}
 }
 
 // matchesSearch reports whether each word of the query is in the text, ignoring case.
@@ -156,6 +187,16 @@ func (r row) Routers(node string) string {
 		}
 	}
 	return ""
+}
+
+// Role returns the key of a node's role.
+func (r row) Role(node string) string {
+	for _, c := range r.Cells {
+		if c.Node == node && c.Role != "" {
+			return "role." + string(c.Role)
+		}
+	}
+	return "role." + string(r.Service.Roles[node])
 }
 
 // Main returns the first candidate in the takeover order. Its reason explains why it, or another node, is active.

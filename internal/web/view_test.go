@@ -75,7 +75,8 @@ func TestDescriptionsAreShownAsWritten(t *testing.T) {
 func TestTimelineHasALegend(t *testing.T) {
 	v := newView(busy(t, 1), "")
 	v.timeline([]control.Held{{Service: "s0", Node: "lb-1"}})
-	wantOnPage(t, "en", v, `class="legend"`, "best rank", `class="behind"`, "lower rank", `class="nobody"`, "clients not served")
+	wantOnPage(t, "en", v, `class="legend"`, ">announced<", `class="behind"`, "another node ranks higher",
+		`class="nobody"`, "clients not served")
 }
 
 func TestPeerAlarmIsListedUnderItsNode(t *testing.T) {

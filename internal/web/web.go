@@ -20,6 +20,7 @@ import (
 
 	"rhid/internal/api/control"
 	"rhid/internal/api/controlhttp"
+	"rhid/internal/audit/journal"
 	"rhid/internal/report"
 	"rhid/internal/sys/conncount"
 )
@@ -31,8 +32,8 @@ type Source interface {
 	Snapshot(ctx context.Context) (*report.Snapshot, error)
 	// Local fetches a peer's local report. The content is untrusted: only its size is checked, against report.MostLocal.
 	Local(ctx context.Context, node string) (*report.Local, error)
-	// Outages returns the periods in which the clients of a service were not served.
-	Outages(since time.Time) []control.Held
+	// Summary returns the outages and handovers from the journal, or none if there is no journal.
+	Summary(since time.Time) journal.Summary
 	// RecordedEvents returns a copy of the recent events of all nodes from the journal, or none if there is no journal.
 	RecordedEvents() []control.Event
 	// Connections counts the clients' connections on this host.

@@ -1,8 +1,10 @@
 // Keeps the page as the host sees things: it takes over what differs in each version
 // that the host sends, so that what is open, marked or read aloud stays as it is.
 (() => {
+  const staleAfter = 5000; // The host sends a version at least every 2 s.
   const parser = new DOMParser();
   let heard = Date.now();
+  let listened;
   let source;
 
   function follow(old, now) {
@@ -27,20 +29,35 @@
     heard = Date.now();
   }
 
+  // A page that is out of date must not look like a calm one. The next version undoes all of this.
+  function markIfStale() {
+    if (Date.now() - heard < staleAfter) return;
+    const warning = document.getElementById('lost');
+    if (!warning.hidden) return;
+    warning.hidden = false;
+    document.title = warning.dataset.title;
+    document.querySelector('h1 span').textContent = warning.dataset.headline;
+    document.body.className = 'banner grey stale';
+  }
+
   function listen() {
+    source?.close();
+    listened = Date.now();
     source = new EventSource('live' + location.search);
     source.onmessage = (e) => show(e.data);
   }
 
   listen();
-  setInterval(() => {
-    if (Date.now() - heard > 5000) document.getElementById('lost').hidden = false;
-  }, 1000);
-  // A refused stream does not reconnect by itself. Poll until the node has room for it.
+  setInterval(markIfStale, 500);
+  document.addEventListener('visibilitychange', markIfStale); // The timers of a hidden tab run only once a minute.
+  // A refused stream does not reconnect by itself, and neither does one whose host has lost its power. Poll until a new one works.
   setInterval(async () => {
-    if (source.readyState !== EventSource.CLOSED) return;
+    const isSilent = Date.now() - Math.max(heard, listened) > staleAfter;
+    if (source.readyState !== EventSource.CLOSED && !isSilent) return;
     listen();
-    const response = await fetch(location.origin + location.pathname + location.search).catch(() => null);
-    if (response?.ok) show(await response.text());
+    const page = await fetch(location.origin + location.pathname + location.search, { signal: AbortSignal.timeout(staleAfter) })
+      .then((response) => response.ok && response.text())
+      .catch(() => null);
+    if (page) show(page);
   }, 3000);
 })();
