@@ -142,7 +142,7 @@ func TestAlarmsOfOtherNodesAreListed(t *testing.T) {
 		61s|c|alarm|a|begins|node-dead
 		61s|a|alarm|b|begins|node-dead
 		61s|a|alarm|c|begins|node-dead`,
-		"Alarm for b, c, seen from a: A node does not respond", "Alarm for a: A node does not respond", "Alarm for atm@a: A node cannot serve")
+		"Alarm for b, c (seen from a): A node does not respond", "Alarm for a: A node does not respond", "Alarm for atm@a: A node cannot serve")
 }
 
 func TestStopIsListedWithItsReason(t *testing.T) {

@@ -97,10 +97,41 @@ func TestTimelineSaysWhatItLacks(t *testing.T) {
 	if !v.Ticks[0].Equal(before(100)) {
 		t.Errorf("the timeline begins at %v, want at the first record", v.Ticks[0])
 	}
-	wantOnPage(t, "en", v, "no node has a record", "rhid on a1 has run only since", `x="50%" width="30%" height="100%" class="gap"`)
+	wantOnPage(t, "en", v, "records are missing", "rhid on a1 has run only since", `x="50%" width="30%" height="100%" class="gap"`)
 	wantOnPage(t, "zh", v, "可能缺少此前的历史")
 
 	if v.Started = s.Now.Add(-timelineWindow); v.HasShortHistory() {
 		t.Error("a node that has run for the whole timeline says that it lacks history")
+	}
+}
+
+func TestRestartedNodeShowsNoOutageFromMissingRecords(t *testing.T) {
+	ownRecord := control.Event{Node: "a1", Time: before(300)}
+	peerRecord := control.Event{Node: "a2", Time: before(500)}
+	for name, tt := range map[string]struct {
+		recorded []control.Event
+		b1       cluster.Liveness
+		want     []float64
+	}{
+		"it has all records":        {[]control.Event{ownRecord, peerRecord}, cluster.Alive, []float64{1, 2, 30, 4}},
+		"it has lost its journal":   {[]control.Event{peerRecord}, cluster.Alive, []float64{10, 4}},
+		"a peer cannot give it any": {[]control.Event{ownRecord, peerRecord}, cluster.Dead, []float64{1, 10, 4}},
+	} {
+		s := twoSites(t)
+		s.Started = before(100)
+		s.View.Nodes[2].Liveness = tt.b1
+		v := newView(s, "")
+		v.summary.Outages = []journal.Outage{
+			{LastGood: before(400), Seconds: 1}, {LastGood: before(200), Seconds: 2},
+			{LastGood: before(120), Seconds: 30}, {LastGood: before(50), Seconds: 4},
+		}
+		v.distrustBlindTime(tt.recorded)
+		var got []float64
+		for _, o := range v.summary.Outages {
+			got = append(got, o.Seconds)
+		}
+		if diff := cmp.Diff(tt.want, got); diff != "" {
+			t.Errorf("%s: the outages' lengths (-want +got):\n%s", name, diff)
+		}
 	}
 }

@@ -186,6 +186,7 @@ func (s *server) buildView(ctx context.Context, find string) (*view, error) {
 	v.groupAlarms()
 	v.summary = s.src.Summary(since)
 	recorded := s.src.RecordedEvents()
+	v.distrustBlindTime(recorded)
 	v.listOutages(recorded)
 	v.events(recorded)
 	v.held = v.reconcile(held)

@@ -84,6 +84,8 @@ func (d *dc) testStalePage(b *browser) {
 	b.until("the page is live again", `document.querySelector('#lost').hidden && !document.title.startsWith('Out of date')`)
 	b.untilText("#history", "rhid on a2 has run only since")
 	b.untilText("h1", "Site b does not respond")
+	b.until("the time of a2's lost records is marked", `!!document.querySelector('#held tbody .gap')`)
+	b.until("the handover to a2 is not taken for an outage", `!document.body.textContent.includes('rhid was stopped on a1')`)
 	b.until("the only announcer is not drawn as a backup", `(() => {
 		const last = [...document.querySelectorAll('#held tbody tr')].filter((r) => r.children[1].textContent === 'a2')
 			.map((r) => [...r.querySelectorAll('rect:not(.gap)')].pop());
