@@ -19,8 +19,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"rhid/announce/bgp/router"
 	"rhid/checks/checktest"
+	"rhid/internal/test/router"
 )
 
 const blockedLogConfig = `

@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"rhid/announce/bgp/router"
 	"rhid/internal/api/controlhttp"
+	"rhid/internal/test/router"
 )
 
 // fleet is several daemon processes on loopback, peering with one router.

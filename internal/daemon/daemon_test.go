@@ -15,9 +15,9 @@ import (
 	"testing"
 	"time"
 
-	"rhid/announce/bgp/router"
 	"rhid/internal/api/control"
 	"rhid/internal/api/controlhttp"
+	"rhid/internal/test/router"
 )
 
 // rig is a daemon that peers with a real BGP speaker in the test process. It needs no root, because no VIP is bound.

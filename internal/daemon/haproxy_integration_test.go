@@ -13,8 +13,8 @@ import (
 	"syscall"
 	"testing"
 
-	"rhid/announce/bgp/router"
 	"rhid/checks/checktest"
+	"rhid/internal/test/router"
 )
 
 // Each HAProxy process checks the server once, and assumes it is up until it answers.

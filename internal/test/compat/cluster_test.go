@@ -19,7 +19,7 @@ import (
 	"testing"
 	"text/template"
 
-	"rhid/announce/bgp/router"
+	"rhid/internal/test/router"
 )
 
 // Each cluster has its own loopback subnet, so the ports can be fixed. They match rhid.yaml.tmpl.

@@ -1,5 +1,5 @@
 // Package router is a small in-process BGP router that accepts sessions from rhid nodes and reports their
-// paths. It replaces the branch router in `rhid demo`, where there is no FRR. It neither forwards traffic nor
+// paths. Tests use it where there is no FRR. It neither forwards traffic nor
 // changes kernel routes.
 package router
 
