@@ -60,6 +60,9 @@ func TestLossThatMovesNothing(t *testing.T) {
 	l.Node("lb-bj-1").Rhid("switch", "pos", "--to", "lb-bj-1", "--wait", "30s") // lb-bj-2 is then only a standby.
 	l.Node("lb-bj-1").Rhid("switch", "esign", "--to", "lb-bj-1", "--wait", "30s")
 	const probeSYNs = "tcp sport 61440-61695 tcp flags syn "
+	// A proxy's connection crosses six links to its server and back. If each lost 5 %, a quarter of HAProxy's health checks would fail.
+	// HAProxy would then drop a server now and then, and that is a real outage.
+	const notToServers = "ip saddr != 10.9.0.0/16 ip daddr != 10.9.0.0/16 "
 	vip := netip.MustParseAddrPort(bankATM)
 	for name, begin := range map[string]func() (end func()){
 		"a SYN flood": func() func() { return l.sendSYNs(2000, func(int) netip.AddrPort { return vip }) },
@@ -67,7 +70,7 @@ func TestLossThatMovesNothing(t *testing.T) {
 			return l.sendSYNs(200, func(i int) netip.AddrPort { return netip.AddrPortFrom(vip.Addr(), uint16(7990+i%20)) })
 		},
 		"a branch loses 30 %":  func() func() { return l.DropOnLink("client-bj:eth1", "numgen random mod 100 < 30") },
-		"every link loses 5 %": func() func() { return l.DropOnEveryLink("numgen random mod 100 < 5") },
+		"every link loses 5 %": func() func() { return l.DropOnEveryLink(notToServers + "numgen random mod 100 < 5") },
 		"a rate limit on the probes": func() func() {
 			return filter("input", probeSYNs+"meter each { ip saddr . tcp dport limit rate over 3/second } drop", l.Hosts...)
 		},
@@ -97,14 +100,14 @@ func TestLossThatMovesNothing(t *testing.T) {
 // step runs a subtest, and then waits until rhid has noticed its repair.
 func (l lossLab) step(name string, run func()) {
 	parent := l.t
-	defer func() { l.t = parent }()
 	parent.Run(name, func(t *testing.T) {
 		l.t = t
 		run()
-		l.Await("no alarm", 2*patience, func(s control.Status) bool { return len(s.Alarms) == 0 })
-		l.Node("lb-sh-1").Rhid("failback", "--wait", "60s")
-		time.Sleep(aftermath)
 	})
+	l.t = parent
+	l.Await("no alarm", 2*patience, func(s control.Status) bool { return len(s.Alarms) == 0 })
+	l.Node("lb-sh-1").Rhid("failback", "--wait", "60s")
+	time.Sleep(aftermath)
 }
 
 // expectOneMove makes a fault at the node that serves Beijing's branch, which only successor may replace.
@@ -212,10 +215,22 @@ func (l lossLab) expectNothing(mayBeUnverified []string, begin func() (end func(
 			got = strings.Replace(got, name+" is "+string(control.StateUnverified)+" ", name+" is up ", 1)
 		}
 		if pages || got != want || strings.Count(got, " is up ") != len(status.Services) {
-			l.t.Fatalf("got %s\nwant %s\n%s", got, want, l.statusText())
+			l.t.Fatalf("got %s\nwant %s\n%s%s", got, want, doubts(status), l.statusText())
 		}
 	}
 	l.t.Logf("%salarms: %v", want, warnings)
+}
+
+// doubts lists the evidence that keeps services from being up.
+func doubts(status control.Status) (text string) {
+	for _, service := range status.Services {
+		for _, e := range service.Evidence {
+			if !e.Passes() {
+				text += fmt.Sprintf("%s in %s: %s (%s, %s)\n", service.Name, e.Site, e.Detail, e.Basis, e.Cause)
+			}
+		}
+	}
+	return text
 }
 
 // sendSYNs sends SYNs from Beijing's branch, from an address that ignores the answers, until the result is called.
