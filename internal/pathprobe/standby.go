@@ -5,6 +5,9 @@ import (
 	"net/netip"
 	"slices"
 
+	"golang.org/x/sys/unix"
+
+	"rhid/internal/sys/conntrack"
 	"rhid/internal/sys/probemark"
 )
 
@@ -52,9 +55,19 @@ func (h *Host) SendStandbyProbes(peer netip.Addr, mac []byte, probes []StandbyPr
 	}
 	hop.MAC = string(mac)
 	for _, probe := range probes {
+		h.expectRefusal(hop.Source, probe)
 		if err := h.sendPacket(hop, peer, probe.Packet(hop.Source)); err != nil {
 			return true, fmt.Errorf("sending a standby probe to %s: %w", peer, err)
 		}
 	}
 	return true, nil
+}
+
+// expectRefusal tells connection tracking about a standby probe, because the peer's firewall may answer it with a reset or an ICMP error.
+func (h *Host) expectRefusal(source netip.Addr, probe StandbyProbe) {
+	var protocol byte = unix.IPPROTO_TCP
+	if probe.UDP {
+		protocol = unix.IPPROTO_UDP
+	}
+	h.replies.Expect(protocol, conntrack.Flow{From: netip.AddrPortFrom(source, probemark.StandbyPort), To: probe.Destination()})
 }
