@@ -182,7 +182,9 @@ func (s *service) describeOtherProgram(state *services.State) {
 
 // isLeftToOtherProgram reports whether no node announces the service, and its clients go to an owner that is not known to fail them.
 func (s *service) isLeftToOtherProgram() bool {
-	hasOwner := s.otherProgram.owner != ""
+	// A peer that refuses this node answers no path probe either, so the service probes cannot tell it from a host without rhid.
+	mayBePeer := s.otherProgram.sign == lanwatch.Unasked && s.view.Node.Clustered() && s.view.Node.Cluster.Refusal() != ""
+	hasOwner := s.otherProgram.owner != "" && !mayBePeer
 	for peer := range s.view.Node.LivePeers {
 		hasOwner = hasOwner || peer.Service(s.view.Name).Owner != ""
 	}
