@@ -19,6 +19,7 @@ import (
 func TestKeepalivedScriptFollowsTransitions(t *testing.T) {
 	server := listen(t, "")
 	f := newFleet(t, sharing(server.Addr().String()), "a1", "a2", "b1")
+	f.edit("check: echo", "check: echo, all_down: withdraw") // as keepalived does; a node that keeps its route stays MASTER
 	script := filepath.Join(f.dir, "notify.sh")
 	if err := os.WriteFile(script, []byte(`echo "$3" >>"$0.$RHID_HOST"; exit 1`), 0o600); err != nil {
 		t.Fatal(err)

@@ -31,6 +31,7 @@ func TestAvailabilityAgreesWithAClient(t *testing.T) {
 			}
 		}
 	}
+	var isPlanned bool
 	faults := []func() (undo func()){
 		func() func() { return stopHAProxy(p.lb1) },
 		func() func() { return stopHAProxy(p.lb1, p.lb2) },
@@ -42,6 +43,7 @@ func TestAvailabilityAgreesWithAClient(t *testing.T) {
 			return func() { p.daemons[p.lb1] = p.lb1.StartRhid(configFile) }
 		},
 		func() func() {
+			isPlanned = true // A planned move too can reset a connection that is in flight.
 			p.lb1.Rhid("drain", "node:lb-1", "--wait", "30s")
 			return func() { p.lb1.Rhid("undrain", "node:lb-1") }
 		},
@@ -54,6 +56,7 @@ func TestAvailabilityAgreesWithAClient(t *testing.T) {
 	for step, fault := range faults {
 		began := time.Now()
 		client := p.client.Probe(firstPort, every)
+		isPlanned = false
 		undo := fault()
 		time.Sleep(6*time.Second + time.Duration(random.IntN(2000))*time.Millisecond)
 		undo()
@@ -63,7 +66,7 @@ func TestAvailabilityAgreesWithAClient(t *testing.T) {
 		})
 		client.Stop()
 		seen := failedFor(client)
-		if moves := p.availability(began).Moves; seen > 0 && len(moves) > 1 { // the failback is one
+		if moves := p.availability(began).Moves; !isPlanned && seen > 0 && len(moves) > 1 { // the failback is one
 			t.Errorf("step %d: a failure is listed as a planned move: %+v", step, moves)
 		}
 		reported := time.Duration(p.availability(began).OutageSeconds * float64(time.Second))

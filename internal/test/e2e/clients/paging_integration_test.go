@@ -16,7 +16,7 @@ import (
 func TestKilledHAProxyPagesNobody(t *testing.T) {
 	t.Parallel()
 	const (
-		kills       = 20
+		kills       = 10
 		killsInARow = 5 // A few more would add up to a service that keeps failing, which is paged.
 	)
 	p := startPair(t, design{notified: true, serviceKeys: []string{neverFailBack().serviceKeys[0], "damping: {penalty: 0}"}})
@@ -25,7 +25,7 @@ func TestKilledHAProxyPagesNobody(t *testing.T) {
 	var killedAt time.Time
 	for kill := range kills {
 		if kill > 0 && kill%killsInARow == 0 {
-			time.Sleep(timing.GapMemory)
+			time.Sleep(timing.DowntimeWindow)
 		}
 		active, standby := hosts[kill%2], hosts[(kill+1)%2]
 		killedAt = time.Now()

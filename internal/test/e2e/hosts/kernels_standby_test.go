@@ -13,7 +13,7 @@ func TestKernelStandby(t *testing.T) { compareWithTakeover(t, "nft", 0, 20) }
 
 func TestKernelStandbyVRF(t *testing.T) {
 	onHost(t, "modprobe ip_vs")
-	p := prepare(t, "", "vrf: blue").withStandbyProbes()
+	p := prepare(t, "", "vrf: blue")
 	p.moveToVRF()
 	p.start().waitReadiness(control.StandbyReady, "")
 	shell(p.lb2, closePort)

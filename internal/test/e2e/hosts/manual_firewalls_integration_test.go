@@ -73,7 +73,7 @@ func prepareEveryFeature(t *testing.T) *pair {
 		fmt.Fprintf(&services, "  - {name: web%02d, vips: [10.255.0.%d/32], ports: [9100], order: [lb1, lb2], failback: {delay: 1s},\n"+
 			"     check: {type: interface, device: lo}}\n", i, 100+i)
 	}
-	p := prepare(t, keepConnections, services.String()).withStandbyProbes()
+	p := prepare(t, keepConnections, services.String())
 	p.editConfig("families:", "bfd: {interval: 1s}, families:")
 	router := p.Node("router")
 	router.Must("/usr/lib/frr/bfdd", "-d")

@@ -21,11 +21,6 @@ const (
 	listKernelObjects = "nft list tables; ip rule; ip -6 rule; ip route show table all | grep 'table 7847' || true"
 )
 
-func (p *pair) withStandbyProbes() *pair {
-	p.editConfig("cluster: {", "cluster: {standby_probes: true, ")
-	return p
-}
-
 // waitReadiness waits for at most a minute until lb1 reports a verdict on the standby of atm.
 func (p *pair) waitReadiness(state control.ReadinessState, reason string) {
 	p.t.Helper()
@@ -53,7 +48,7 @@ func (p *pair) keepReadiness(state control.ReadinessState, until func() bool) {
 
 func TestAllowListLeavesStandbyUntested(t *testing.T) {
 	t.Parallel()
-	p := prepare(t, "", "").withStandbyProbes().start()
+	p := prepare(t, "", "").start()
 	p.waitReadiness(control.StandbyReady, "")
 	terminals := p.Node("client").StartTerminals(service4, lab.TerminalOptions{Held: 3, RequestEvery: 200 * time.Millisecond})
 	for _, n := range p.Hosts {
@@ -70,7 +65,7 @@ func TestAllowListLeavesStandbyUntested(t *testing.T) {
 // A rule about local addresses would pass the probe, and drop the clients after a takeover.
 func TestStandbyIsNotGuessedReady(t *testing.T) {
 	t.Parallel()
-	p := prepare(t, "", "").withStandbyProbes().start()
+	p := prepare(t, "", "").start()
 	const byType = " INPUT -p tcp --dport 9100 -m addrtype --dst-type LOCAL -j DROP"
 	for _, c := range []struct{ cause, undo, reason string }{
 		{strings.Replace(closePort, "tcp dport", "fib daddr type local tcp dport", 1), reopenPort, "address-type"},
@@ -91,7 +86,7 @@ func TestStandbyIsNotGuessedReady(t *testing.T) {
 // The standby is tested beside keep_connections and firewalld. Where the host prevents that, doctor says why, and its advice helps.
 func TestUntestedStandbyGivesItsReason(t *testing.T) {
 	t.Parallel()
-	p := prepare(t, keepConnections, "").withStandbyProbes().start()
+	p := prepare(t, keepConnections, "").start()
 	p.waitReadiness(control.StandbyReady, "")
 	change := func(script string) { shell(p.lb2, script+"; rhid reload") } // A reload starts the next test.
 	wantWarning := func(reason, text string) control.Finding {
@@ -128,10 +123,10 @@ func TestStandbyProbesLeaveTheHostAlone(t *testing.T) {
 		p.WaitFor("no rules "+when, 10*time.Second, func() bool { return objects() == clean })
 	}
 	p.lb2.Sysctl("net.ipv4.conf.all.rp_filter", "1")
+	p.editConfig("cluster: {", "cluster: {standby_probes: false, ")
 	p.start()
-	wantClean("without the setting")
-	p.waitFinding(p.lb1, p.lb1, control.SeverityInfo, "standby-untested")
-	p.withStandbyProbes()
+	wantClean("while they are off")
+	p.editConfig("standby_probes: false", "standby_probes: true")
 	for _, n := range p.Hosts {
 		n.Rhid("reload")
 	}
@@ -169,7 +164,7 @@ func TestStandbyProbesLeaveTheHostAlone(t *testing.T) {
 // The node takes the service back by itself after one step-down. After a second, flap damping keeps it a standby.
 func TestOpenedFirewallEndsStepDown(t *testing.T) {
 	t.Parallel()
-	p := prepare(t, "", "").withStandbyProbes().start()
+	p := prepare(t, "", "").start()
 	closeAndReopenPort := func() {
 		p.waitReadiness(control.StandbyReady, "")
 		shell(p.lb1, closePort)

@@ -207,7 +207,7 @@ func compareWithTakeover(t *testing.T, program string, seed uint64, count int) {
 		fmt.Fprintf(&services, c.fill("  - {name: %s, vips: ['VIP/%d'], %s: [PORT], order: [lb1, lb2], check: up}\n"),
 			c.name, c.address.Addr().BitLen(), key)
 	}
-	p := prepare(t, "", services.String()+"checks: {up: {type: interface, device: lo}}").withStandbyProbes()
+	p := prepare(t, "", services.String()+"checks: {up: {type: interface, device: lo}}")
 	p.lb2.Sysctl("net.ipv4.ip_nonlocal_bind", "1")
 	p.lb2.Sysctl("net.ipv6.ip_nonlocal_bind", "1")
 	var atActiveNode atomic.Int32

@@ -40,7 +40,7 @@ func countAsAccepted(t *testing.T, node *lab.Node, report string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	command := regexp.MustCompile(`# (cat acceptance-report.txt \| grep -c .*)`).FindSubmatch(page)
+	command := regexp.MustCompile(`\$ (cat acceptance-report.txt \| grep -c .*)`).FindSubmatch(page)
 	if command == nil {
 		t.Fatal("the acceptance page counts no drills")
 	}
