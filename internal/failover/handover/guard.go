@@ -80,8 +80,8 @@ func (t *transition) obstacleToWithdrawal(vips []VIP, requested bool) string {
 // guarded decides when a guarded withdrawal is undone, and when it is final.
 //
 // The node announces again if the probes of a VIP are lost, at this node or at a peer that used this node's route. The routers first get
-// GuardGrace (750 ms) from the withdrawal to switch to another route, or twice that time if a peer withdraws at the same time. If a port
-// has only just been lost, the node also waits LossConfirm (300 ms), in which the successor checks its clients. Without a loss, the
+// GuardGrace (750 ms) from the withdrawal to switch to another route, or twice that time if a peer withdraws at about the same time. If
+// a port has only just been lost, the node also waits LossConfirm (300 ms), in which the successor checks its clients. Without a loss, the
 // withdrawal is final when probes prove that the route is unused, or after GuardTimeout (10 s).
 //
 // Without this rule, the clients for which this node had the only route would stay without a route.
@@ -89,7 +89,6 @@ func (t *transition) obstacleToWithdrawal(vips []VIP, requested bool) string {
 // Scripts: guard-undone-for-peer, guard-waits-for-clients, guards-at-the-same-time.
 func (t *transition) guarded(blocked State) {
 	evidence := &t.in.Evidence
-	t.sharesGuard = t.sharesGuard || t.in.PeerIsGuarded
 	watched := evidence.where(func(v VIP) bool { return slices.Contains(t.guardedVIPs, v.Prefix) })
 	for _, v := range watched {
 		if v.reachesNoNode() || t.isLostAtDependent(v) {
@@ -107,11 +106,20 @@ func (t *transition) guarded(blocked State) {
 
 // grace returns how long the routers have to switch to another route. If two nodes withdraw together, the router of each may
 // first switch to the other's route. The packets then loop until the next route calculation, which BIRD makes once a second.
+//
+// The peer's guarded withdrawal may have ended just before this one began, because the peer's probes arrived at this node.
 func (t *transition) grace() time.Duration {
-	if t.sharesGuard {
+	endedEarlier := !t.peerGuardEndedAt.IsZero() && t.Since.Sub(t.peerGuardEndedAt) > timing.GuardGrace
+	if t.peerWasGuarded && !endedEarlier {
 		return 2 * timing.GuardGrace
 	}
 	return timing.GuardGrace
+}
+
+// trackPeerGuard records the peers' guarded withdrawals.
+func (t *transition) trackPeerGuard() {
+	t.peerWasGuarded = t.peerWasGuarded || t.in.PeerIsGuarded
+	t.clock.TrackSince(&t.peerGuardEndedAt, t.peerWasGuarded && !t.in.PeerIsGuarded)
 }
 
 // isLostAtDependent reports whether the VIP is lost at a peer whose path probes reached this node before the withdrawal. That peer's site

@@ -85,7 +85,9 @@ type Machine struct {
 	// What a guarded withdrawal watches.
 	guardedVIPs []netip.Prefix
 	dependents  []string // the peers whose path probes reached this node before the withdrawal
-	sharesGuard bool     // a peer has been in a guarded withdrawal at the same time as this node
+
+	peerWasGuarded   bool      // A peer has been in a guarded withdrawal during this handover.
+	peerGuardEndedAt time.Time // when the last of those ended; zero while one goes on
 }
 
 // GuardedVIPs counts the VIPs that a guarded withdrawal watches.

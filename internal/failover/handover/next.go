@@ -38,6 +38,7 @@ type transition struct {
 
 // notElected applies the rule of the current state to a node that can serve, but is not elected.
 func (t *transition) notElected() {
+	t.trackPeerGuard()
 	if t.keepsRouteBetweenCutOffs() {
 		return
 	}
@@ -93,7 +94,6 @@ func (t *transition) enter(state State) {
 		t.Since = t.clock.Now
 		t.guardedVIPs = nil
 		t.dependents = nil
-		t.sharesGuard = false
 	}
 }
 

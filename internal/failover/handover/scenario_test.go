@@ -145,6 +145,20 @@ func TestGuardIsUndoneOnlyForAPeerThatDependedOnIt(t *testing.T) {
 	}
 }
 
+func TestGuardWaitsLongerJustAfterThatOfAPeer(t *testing.T) {
+	for pause, want := range map[time.Duration]State{50 * time.Millisecond: Guarded, 2 * timing.GuardGrace: Blocked} {
+		now := start.Add(time.Hour)
+		m, _, _ := Next(reach(t, Blocked), input(func(in *Input) { in.PeerIsGuarded = true }), now)
+		m, _, _ = Next(m, input(), now.Add(time.Second))
+		if m, _, _ = Next(m, input(request), now.Add(time.Second+pause)); m.State != Guarded {
+			t.Fatalf("after a request, it is %s", m.State)
+		}
+		if m, _, _ = Next(m, input(lost), m.Since.Add(timing.GuardGrace)); m.State != want {
+			t.Errorf("%v after the peer's withdrawal: %s, want %s", pause, m.State, want)
+		}
+	}
+}
+
 func TestFullGuardQueueIsRetried(t *testing.T) {
 	now := start.Add(time.Hour)
 	m, _, due := Next(reach(t, Blocked), input(request, func(in *Input) { in.Settings.FreeGuards = 0 }), now)

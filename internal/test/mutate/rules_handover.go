@@ -16,7 +16,7 @@ var handoverRules = []rule{
 	{"unroutable-successor", "handover/guard.go", "evidence.Successors.Unroutable", "!OFF && $"},
 	{"no-proof-while-peer-reaches", "handover/planned.go", "len(e.Dependents) > 0 {", "!OFF && $"},
 	{"guard-queue", "handover/guard.go", "len(vips) > t.in.Settings.FreeGuards", "!OFF && $"},
-	{"guards-at-the-same-time", "handover/guard.go", "t.sharesGuard || t.in.PeerIsGuarded", "!OFF && ($)"},
+	{"guards-at-the-same-time", "handover/guard.go", "t.peerWasGuarded || t.in.PeerIsGuarded", "!OFF && ($)"},
 	{"hold-down-resumes-after-partition", "fitness/hold_down.go", "earlierActive && !in.Shifting", "!OFF && $"},
 	{"spare-boots-first", "fitness/fail_back.go", "w.due && hasNode && !w.waived", "!OFF && $"},
 	{"main-node-keeps-failing", "fitness/fail_back.go", "!s.view.Within(w.since, s.view.Model.Rules.Delay+timing.ReturnMargin)",
