@@ -49,7 +49,8 @@ func stopDefault() stopText {
 
 func (c stopText) String() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, `bgp: {asn: %d, hold: %s}
+	fmt.Fprintf(&b, `confirm_removals: false # SIGHUP cannot confirm them
+bgp: {asn: %d, hold: %s}
 kernel: {next_hop: tier, tiers: [10, 100, 200], readback: {from: []}, %s}
 vip: {linger: %s}
 stop: {drain_time: %s, timeout: %s}

@@ -49,7 +49,7 @@ func expectStranger(t *testing.T, n *banklab.Network, detail string, announce fu
 	t.Helper()
 	c := labcluster.Join(t, n.Lab, banklab.Nodes()...)
 	isAtRest := func(s control.Status) bool { return len(s.Alarms) == 0 && s.Services[0].State == control.StateUp }
-	c.Await("rest", time.Minute, isAtRest)
+	c.Await("rest", time.Minute, func(s control.Status) bool { return isAtRest(s) && routesAreInSync(s) })
 
 	remove := announce()
 	began := time.Now()
@@ -84,4 +84,18 @@ func expectStranger(t *testing.T, n *banklab.Network, detail string, announce fu
 	c.Await("rest after the removal", 30*time.Second, isAtRest)
 	t.Logf("the cluster was at rest after %s", time.Since(began))
 	n.AwaitServicesAtHome()
+}
+
+// routesAreInSync is false while a router has yet to acknowledge a change, as after a cold start. That may still raise an alarm.
+func routesAreInSync(s control.Status) bool {
+	for _, service := range s.Services {
+		for _, vip := range service.VIPs {
+			for _, route := range vip.Routes {
+				if !route.Differs.IsZero() {
+					return false
+				}
+			}
+		}
+	}
+	return true
 }
