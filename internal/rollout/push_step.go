@@ -158,6 +158,11 @@ func (s *pushStep) apply(ctx context.Context) (*pushResult, error) {
 		}
 	}
 	s.isInstalled = true
+	if s.carries(programs.ProxyFile) && !result.LoadsProxy && !programs.ProxyRunsItsFile(ctx) { // The file has just been made private.
+		if err := programs.RecordProxyFile(); err != nil {
+			result.Warnings = append(result.Warnings, "the next push will reload HAProxy without need: "+err.Error())
+		}
+	}
 	if result.LoadsFirewall {
 		if err := s.firewall.Load(ctx); err != nil {
 			return nil, fmt.Errorf("nftables has not loaded %s: %w", firewallName, err)

@@ -49,6 +49,11 @@ func ProxyRunsItsFile(ctx context.Context) bool {
 	return err == nil && string(record) == proxyFileVersion() && ProxyRuns(ctx)
 }
 
+// RecordProxyFile notes that HAProxy runs with ProxyFile as it is now, after a change that has left its content alone.
+func RecordProxyFile() error {
+	return state.ReplaceFile(loadedRecord, []byte(proxyFileVersion()), 0o644, nil)
+}
+
 // Proxy is one reload of HAProxy.
 type Proxy struct {
 	isTouched  bool
