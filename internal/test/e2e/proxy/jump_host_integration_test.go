@@ -55,7 +55,7 @@ func TestPushFromJumpHost(t *testing.T) {
 	wantFailure("rhid-push-files rhid.yaml --sudo", "status 1", "--sudo-password-file")
 	wantFailure("rhid-push-files"+login, "name the configuration's file")
 
-	const firewallState = "nft -s list ruleset | sed '/^table [a-z0-9]* rhid/,/^}/d'; cksum /etc/nftables.conf; " +
+	const firewallState = "nft -s list ruleset 2>/dev/null | sed '/^table [a-z0-9]* rhid/,/^}/d'; cksum /etc/nftables.conf; " +
 		"systemctl show -p ActiveState -p UnitFileState nftables"
 	before := map[*hostlab.Host]string{p.lb1: p.lb1.Ask(firewallState), p.lb2: p.lb2.Ask(firewallState)}
 	run("rhid-push-files rhid.yaml" + login)
