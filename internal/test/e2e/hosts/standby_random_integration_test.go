@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"net/netip"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -235,8 +236,8 @@ func compareWithTakeover(t *testing.T, program string, seed uint64, count int) {
 		t.Fatal("an application has seen a probe")
 	}
 	for _, n := range p.Hosts {
-		if flows := n.Must("cat", "/proc/net/nf_conntrack"); strings.Contains(flows, fmt.Sprint("sport=", probemark.StandbyPort)) {
-			t.Errorf("%s tracks a standby probe:\n%s", n.Name, flows)
+		if flow := receivedStandbyProbe(n); flow != "" {
+			t.Errorf("%s tracks a standby probe that it has received: %s", n.Name, flow)
 		}
 	}
 
@@ -265,4 +266,16 @@ func TestStandbyVerdictsMatchTakeovers(t *testing.T) {
 			compareWithTakeover(t, program, uint64(seed), 50)
 		})
 	}
+}
+
+// receivedStandbyProbe returns a conntrack entry of a standby probe from another host, or "". The sender has an entry for the answer.
+func receivedStandbyProbe(n *lab.Node) string {
+	ownAddresses := n.Must("ip", "-o", "address")
+	entry := regexp.MustCompile(fmt.Sprintf(`src=(\S+) dst=\S+ sport=%d .*`, probemark.StandbyPort))
+	for _, flow := range entry.FindAllStringSubmatch(n.Must("cat", "/proc/net/nf_conntrack"), -1) {
+		if !strings.Contains(ownAddresses, " "+netip.MustParseAddr(flow[1]).String()+"/") {
+			return flow[0]
+		}
+	}
+	return ""
 }
