@@ -157,6 +157,24 @@ func setTCPFlags(flags byte) clause {
 	}
 }
 
+// setUDPSourcePort overwrites the source port, and corrects the checksum unless that has been left to the device.
+func setUDPSourcePort(port uint16) clause {
+	const checksumOffset = 6
+	return clause{
+		&expr.Immediate{Register: 1, Data: binary.BigEndian.AppendUint16(nil, port)},
+		&expr.Payload{
+			OperationType: expr.PayloadWrite, SourceRegister: 1, Base: expr.PayloadBaseTransportHeader, Offset: 0, Len: 2,
+			CsumType: expr.CsumTypeInet, CsumOffset: checksumOffset,
+		},
+	}
+}
+
+// carriesARP matches a VXLAN packet with an ARP frame in it.
+func carriesARP() clause {
+	const etherTypeOffset = 8 + 8 + 12 // after the headers of UDP and VXLAN, and two MAC addresses
+	return clause{nft.LoadHeader(1, etherTypeOffset, 2), nft.Equals(binary.BigEndian.AppendUint16(nil, unix.ETH_P_ARP)...)}
+}
+
 func clearMark() clause {
 	return clause{&expr.Immediate{Register: 1, Data: nft.Native(0)}, &expr.Meta{Key: expr.MetaKeyMARK, SourceRegister: true, Register: 1}}
 }

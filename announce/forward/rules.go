@@ -111,6 +111,16 @@ func (w *ruleWriter) writePrerouting() {
 
 	rule = w.addBaseChain("prerouting", nftables.ChainHookPrerouting, firstPriority)
 	rule(fromTunnel(), goTo("from-tunnel"))
+	if w.plan.conntrack { // see Options.sourcePorts
+		rule(w.isTunnelPacket(), setUDPSourcePort(w.options.Port))
+	}
+}
+
+// isTunnelPacket matches the tunnel's outer packets. Other overlays may share the port.
+func (w *ruleWriter) isTunnelPacket() clause {
+	const vniOffset = 12
+	hasVNI := clause{nft.LoadHeader(1, vniOffset, 3), nft.Equals(binary.BigEndian.AppendUint32(nil, w.options.VNI)[1:]...)}
+	return slices.Concat(nft.HeaderIs(unix.IPPROTO_UDP, 2, binary.BigEndian.AppendUint16(nil, w.options.Port)...), hasVNI)
 }
 
 // writeAdmitChain writes the chain for tunnelled packets to a VIP, and returns its name. If this host no longer has the
@@ -150,10 +160,7 @@ func (w *ruleWriter) writeInput() {
 
 	rule = w.addBaseChain("input", nftables.ChainHookInput, firstPriority)
 	rule(hasSocket(), accept()) // nearly all local traffic ends here
-	// Other overlays may share the port.
-	const vniOffset = 12
-	hasVNI := clause{nft.LoadHeader(1, vniOffset, 3), nft.Equals(binary.BigEndian.AppendUint32(nil, w.options.VNI)[1:]...)}
-	rule(nft.HeaderIs(unix.IPPROTO_UDP, 2, binary.BigEndian.AppendUint16(nil, w.options.Port)...), hasVNI, goTo("peers"))
+	rule(w.isTunnelPacket(), goTo("peers"))
 	w.dispatch(rule, "input", w.toVIP(), w.writeVIPChain)
 }
 
@@ -285,6 +292,8 @@ func (w *ruleWriter) writeOutput() {
 	w.writeSelfTest(rule)
 	if w.plan.conntrack { // a SYN proxy has accepted a handshake, and opens the connection in the client's name
 		rule(loopbackIs(expr.MetaKeyOIF), tcpFlags(flagSYN|flagACK, flagSYN), sourceIsRemote(), addToSet(w.inboundFlow(), finalSet))
+		// See Options.sourcePorts. Only probes may change here: Linux would not correct the outer checksum of a client's packet.
+		rule(w.isTunnelPacket(), carriesARP(), setUDPSourcePort(w.options.Port))
 	}
 	if w.plan.maxPacket != 0 || !w.options.canFragment() {
 		size := cmp.Or(uint16(w.plan.maxPacket), w.options.unfragmentedSize())

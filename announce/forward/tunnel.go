@@ -75,10 +75,13 @@ func ensureDevice(options Options, overlay, underlay vrf.Device) (netlink.Link, 
 	return wanted, configureDevice(wanted)
 }
 
-// sourcePorts returns the range of the tunnel's source ports, whose end is excluded. It has only the tunnel's own port, so
-// that connection tracking sees one answered flow for each peer, which the probes keep alive. By default Linux chooses a
-// port for each inner connection. Each would need an entry of its own, and a host with a full table would drop them all.
-// Exempting the tunnel from tracking would instead break the firewalls that admit it with "ct state new".
+// sourcePorts returns the smallest range of source ports that has the tunnel's own port. Connection tracking must see one
+// answered flow for each peer, which the probes keep alive. By default Linux chooses a port for each inner connection.
+// Each would need an entry of its own, and a host with a full table would drop them all. Exempting the tunnel from
+// tracking would instead break the firewalls that admit it with "ct state new".
+//
+// Older kernels exclude the range's end, but newer ones use it too. So the rules also set the source port, before
+// connection tracking reads it: in all packets that arrive, and in the probes that leave.
 func (o Options) sourcePorts() (low, high int) {
 	low = min(int(o.Port), math.MaxUint16-1) // The end must be a port too.
 	return low, low + 1
