@@ -27,7 +27,7 @@ side_by_side() { grep -vE '_(alone|week|compat|release|measure)_integration_test
 routing_packages='^\./(announce|internal/test/(lab|e2e/(announcing|bfd|bgp|migration|ospf|routed|routertext|wan)))/'
 alone_routing_packages=$routing_packages'|^\./internal/test/e2e/(planned|routers)/'
 alone_clients_packages='^\./internal/(clientwatch|test/e2e/clients)/'
-# The tests of these install the package.
+# Most tests of these install the package.
 installing_packages='^\./(packaging|internal/test/e2e/(deployment|manual|proxy|rollout))(/|$)'
 names() { xargs -r grep -ohE '^func Test[A-Z][A-Za-z0-9_]*\(t ' | sed -E 's/^func (.*)\(t /\1/' | sort -u; }
 
@@ -89,7 +89,7 @@ if [ "$tier" = release ] && [ -z "${RHID_MYSQLD:-}" ] && command -v micromamba >
 	export RHID_MYSQLD=$PWD/bin/mysql8/bin/mysqld
 	[ -x "$RHID_MYSQLD" ] || micromamba create -qy -p "$PWD/bin/mysql8" -c conda-forge 'mysql-server=8.*'
 fi
-if printf '%s\n' "${pkgs[@]}" | grep -E "$installing_packages" >/dev/null; then # Their tests find the builds in the cache
+if grep -rq --include='*_test.go' 'hostlab\.BuildPackages' "${pkgs[@]}"; then # Their tests find the builds in the cache
 	export RHID_PACKAGES=$PWD/bin/prebuilt
 	rm -rf "$RHID_PACKAGES/dist"
 	version=$(sed -n 's/.*TestVersion *= "\(.*\)".*/\1/p' internal/test/hostlab/packages.go)
