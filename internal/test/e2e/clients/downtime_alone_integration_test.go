@@ -72,7 +72,7 @@ func TestBriefOutagesAddUpToAPage(t *testing.T) {
 			seen := failedFor(client)
 			report := p.availability(began)
 			reported := time.Duration(report.OutageSeconds * float64(time.Second))
-			counted := p.query("rhid_service_failed_seconds_total")
+			counted := p.query("min(rhid_service_failed_seconds_total)")
 			unpaged := p.failedBeforePage(client)
 			t.Logf("the client has failed for %v before the page, and %v in all; the report has %d outages of %v, the counter %v; routes: %v",
 				unpaged, seen, len(report.Outages), reported, counted, p.routeHistory())

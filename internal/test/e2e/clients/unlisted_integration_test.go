@@ -3,7 +3,6 @@
 package clients
 
 import (
-	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -31,28 +30,6 @@ func (p *pair) awaitOnlyRoute() {
 			return web.State == control.StateUnverified && strings.Contains(web.Summary, "udp_ports") && len(s.Alarms) == 0
 		}, n)
 	}
-}
-
-// startPrometheus runs Prometheus on lb-2 with the shipped rules and intervals. It returns a function that lists the alerts that page.
-func (p *pair) startPrometheus() (paging func() string) {
-	p.t.Helper()
-	rules, err := os.ReadFile("../../../../packaging/monitoring/rhid.rules.yml")
-	if err != nil {
-		p.t.Fatal(err)
-	}
-	p.lb2.WriteFile("/tmp/rhid.rules.yml", string(rules))
-	p.lb2.WriteFile("/tmp/prometheus.yml", `global: {scrape_interval: 2s, evaluation_interval: 2s}
-rule_files: [/tmp/rhid.rules.yml]
-scrape_configs: [{job_name: rhid, static_configs: [{targets: ["127.0.0.1:9152"]}]}]
-`)
-	p.lb2.Start("prometheus", "prometheus", "--config.file=/tmp/prometheus.yml", "--storage.tsdb.path=/tmp/prometheus",
-		"--web.listen-address=127.0.0.1:9090")
-	query := func(expression string) string {
-		out, _ := p.lb2.Run("promtool", "query", "instant", "http://127.0.0.1:9090", expression) // fails until Prometheus listens
-		return strings.TrimSpace(out)
-	}
-	p.WaitFor("a scrape", patience, func() bool { return strings.Contains(query("rhid_ready"), "=> 1") })
-	return func() string { return query(`ALERTS{alertstate="firing",severity="critical"}`) }
 }
 
 // HAProxy listens on all addresses here, so only the served clients show which of its ports belong to the service.
