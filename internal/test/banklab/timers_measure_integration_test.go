@@ -167,6 +167,7 @@ func (l *timersLab) measure(c timersCase) (longest time.Duration) {
 		longest = max(longest, sum)
 	}
 	l.repair()
+	l.Node("lb-sh-2").Rhid("failback") // Repeated faults would rule the node out.
 	l.AwaitServicesAtHome()
 	return longest
 }
