@@ -36,7 +36,7 @@ func TestTunnelIsOneTrackedFlow(t *testing.T) {
 				}
 			}
 			conns := n.startForwarding().connect(5)
-			n.set("a", n.desired) // It now knows that the host tracks connections.
+			n.set("a", n.desired)        // It now knows that the host tracks connections.
 			n.deleteTrackedUDPFlows("a") // The first probes precede the rules.
 			n.route("b")
 			n.wantAlive(conns, 1)
