@@ -4,7 +4,7 @@
 #   smoke, core  the tests that scripts/ci-labs.txt lists for `make test` and for CI, one lab for each core
 #   routing, clients, package
 #                *_integration_test.go without one of the suffixes below, two labs for each core.
-#                The three divide the packages, so that none takes too long.
+#                The three divide the packages, so that none takes too long. The labs of "package" have a core each.
 #   alone-routing, alone-clients, alone-others
 #                *_alone_integration_test.go, one test at a time: tight bounds, and whatever loads the machine
 #   week-bgp, week-ospf, week-others
@@ -49,7 +49,10 @@ smoke | core)
 	pkgs=$(awk '{print $2}' <<<"$listed" | sort -u)
 	;;
 routing) select_files "$(side_by_side | grep -E "$routing_packages")" ;;
-package) select_files "$(side_by_side | grep -E "$installing_packages")" ;;
+package)
+	labs=${RHID_LABS:-$(nproc)} # more of these whole deployments would stall their daemons
+	select_files "$(side_by_side | grep -E "$installing_packages")"
+	;;
 clients) select_files "$(side_by_side | grep -vE "$routing_packages|$installing_packages")" ;;
 alone-routing) select_files "$(of alone | grep -E "$alone_routing_packages")" ;;
 alone-clients) select_files "$(of alone | grep -E "$alone_clients_packages")" ;;
