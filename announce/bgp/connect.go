@@ -81,7 +81,8 @@ func (s *Speaker) keepDialling(n *neighbour) {
 	for n.ctx.Err() == nil {
 		s.mu.Lock()
 		wait := time.Until(n.dialAt)
-		if slices.ContainsFunc(n.conns, func(x *session) bool { return x.dialled || x.confirmed }) {
+		// A router may wait minutes on a connection that a stop has abandoned, and refuse the restarted daemon meanwhile.
+		if s.stopping || slices.ContainsFunc(n.conns, func(x *session) bool { return x.dialled || x.confirmed }) {
 			wait = untilWoken
 		} else if wait <= 0 {
 			n.dialAt = time.Now().Add(jitter(max(n.conf.ConnectRetry, n.shutdownPause())))

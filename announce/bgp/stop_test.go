@@ -3,6 +3,7 @@ package bgp
 import (
 	"context"
 	"errors"
+	"net"
 	"net/netip"
 	"strings"
 	"testing"
@@ -34,6 +35,35 @@ func TestStopWithdrawsThenSendsCease(t *testing.T) {
 	}
 	if err := b.Put(ctx, announce.Route{Prefix: netip.MustParsePrefix("192.0.2.10/32")}); !errors.Is(err, errStopped) {
 		t.Errorf("Put after Stop: %v", err)
+	}
+}
+
+// A router may wait minutes for the OPEN of a connection that a stopping speaker has abandoned, and refuse the restarted one meanwhile.
+func TestStopOpensNoConnection(t *testing.T) {
+	r := newRouter(t, "127.0.1.1", routeASN)
+	listener, err := net.ListenTCP("tcp", &net.TCPAddr{IP: r.addr.AsSlice()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { listener.Close() })
+	active := r.neighbour()
+	active.Passive = false
+	active.Port = int(netip.MustParseAddrPort(listener.Addr().String()).Port())
+	b := start(t, "192.0.2.10/32", active)
+	conn, err := listener.Accept()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := r.open(conn, deadline); err != nil {
+		t.Fatal(err)
+	}
+	b.state("127.0.1.1", "established")
+	if err := errors.Join(b.Stop(t.Context(), "bye"), listener.SetDeadline(time.Now().Add(50*time.Millisecond))); err != nil {
+		t.Fatal(err)
+	}
+	if again, err := listener.Accept(); err == nil {
+		again.Close()
+		t.Fatal("the speaker dialled while it stopped")
 	}
 }
 
