@@ -3,7 +3,6 @@ package rollout
 import (
 	"encoding/json"
 	"errors"
-	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -39,18 +38,22 @@ func (r *Rollout) hostWith(secrets map[string]string) *hostState {
 // agentWith returns a connection to a stand-in for an agent, which sends each of these secrets on request.
 func agentWith(t *testing.T, secrets map[string]string) *connection {
 	t.Helper()
-	near, far := net.Pipe()
-	t.Cleanup(func() { must(t, near.Close()) })
+	// Real pipes have buffers, as with ssh. A decoder may leave the newline behind a message unread.
+	in, toAgent, err := os.Pipe()
+	must(t, err)
+	fromAgent, out, err := os.Pipe()
+	must(t, err)
+	t.Cleanup(func() { must(t, errors.Join(toAgent.Close(), in.Close(), out.Close(), fromAgent.Close())) })
 	go func() {
-		requests := json.NewDecoder(far)
+		requests := json.NewDecoder(in)
 		for r := new(request); requests.Decode(r) == nil; {
 			answer := reply{Files: []file{{Path: r.Text, Content: []byte(secrets[r.Text])}}}
-			if json.NewEncoder(far).Encode(answer) != nil {
+			if json.NewEncoder(out).Encode(answer) != nil {
 				return
 			}
 		}
 	}()
-	return &connection{requests: near, replies: json.NewDecoder(near)}
+	return &connection{requests: toAgent, replies: json.NewDecoder(fromAgent)}
 }
 
 // Node a runs, with a rotated key. Node b is new, and has a key of an earlier life.
