@@ -38,7 +38,7 @@ func TestPostgresAnswers(t *testing.T) {
 	request := pg("R", "\x00\x00\x00\x0a", "SCRAM-SHA-256\x00\x00")
 	wantStates(t, []state{
 		{"login asked for", plain, holds(request), "ok: the server accepts connections"},
-		{"after notices, in parts", plain, holds(pg("N", "Mx\x00\x00"), pg("v", "\x00\x00\x00\x00\x00\x00\x00\x00"), request[:3], request[3:]),
+		{"after notices, in parts", plain, holds(pg("N", "Mx\x00\x00"), pg("v", "\x00\x03\x00\x00\x00\x00\x00\x00"), request[:3], request[3:]),
 			"ok: the server accepts connections"},
 		{"starting up", plain, holds(pgErr("57P03", "the database system is starting up")),
 			"answer: the server does not accept connections now: the database system is starting up (57P03)"},
