@@ -41,7 +41,7 @@ jobs:
     timeout-minutes: 90
     # The labs need Debian's routers, and the privileges to create namespaces and mounts.
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       options: --privileged --init --tmpfs /tmp:exec
     steps:
       - uses: actions/checkout@v5

@@ -48,7 +48,7 @@ func manCommands(w io.Writer, parent *cobra.Command) {
 		if sub.Runnable() {
 			about := cmp.Or(sub.Long, sub.Short+".")
 			fmt.Fprintf(w, ".SS %s\n%s\n", roff(strings.TrimSuffix(sub.UseLine(), " [flags]")), strings.ReplaceAll(roff(about), "\n\n", "\n.PP\n"))
-			if flags := sub.NonInheritedFlags().FlagUsagesWrapped(76); flags != "" {
+			if flags := plainSwitches(sub.NonInheritedFlags().FlagUsagesWrapped(76)); flags != "" {
 				fmt.Fprintf(w, ".PP\n.nf\n%s\n.fi\n", roff(strings.TrimRight(flags, "\n")))
 			}
 		}

@@ -28,6 +28,7 @@ func newRootCmd(build Build) *cobra.Command {
 	root.SetVersionTemplate("{{.Version}}\n")
 	root.Flags().Bool("version", false, "show the version")
 	root.SetFlagErrorFunc(suggestFlag)
+	root.SetUsageFunc(printUsage)
 	addGroup(root, "Find out what is happening:",
 		newStatusCmd(), newExplainCmd(), newDoctorCmd(build), newChecksCmd(), newEventsCmd(), newAuditCmd())
 	addGroup(root, "Move services:",
