@@ -69,6 +69,7 @@ type stateTrack struct {
 	since       time.Time   // the first of those samples
 	firstSample time.Time
 	wasServed   bool      // some sample has found the service served
+	recovered   time.Time // the first sample after the latest failing one; zero while the samples fail
 	paidAt      time.Time // when the changes so far will no longer count against changeBurst
 }
 
@@ -76,6 +77,10 @@ type stateTrack struct {
 func (t *stateTrack) observe(sample stateSample, now time.Time) bool {
 	t.firstSample = cmp.Or(t.firstSample, now)
 	t.wasServed = t.wasServed || sample.found == control.FoundServed
+	t.recovered = cmp.Or(t.recovered, now)
+	if sample.fails() {
+		t.recovered = time.Time{}
+	}
 	if sample.topic() != t.latest {
 		t.latest = sample.topic()
 		t.since = now
@@ -92,6 +97,10 @@ func (t *stateTrack) observe(sample stateSample, now time.Time) bool {
 		return false
 	}
 	sample.onset = t.onsetOf(&sample)
+	// States that were too brief for a record may lie between a failure and a doubt. They are no part of the failure.
+	if t.recorded.fails() && sample.found == control.FoundUnverified && t.recovered.Before(sample.onset) {
+		sample.onset = t.recovered
+	}
 	t.recorded = sample
 	return true
 }

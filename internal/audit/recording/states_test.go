@@ -28,14 +28,15 @@ func newTestRecorder() (*StateRecorder, *config.Config) {
 }
 
 // Each letter is one second's sample of a service: served, unverified, failing, or no such service.
+// U is unverified for another reason.
 func recordSamples(samples string) (events []string) {
 	r, c := newTestRecorder()
 	start := time.Unix(1_700_000_000, 0)
-	found := map[rune]string{'s': control.FoundServed, 'u': control.FoundUnverified, 'f': control.FoundFailing}
+	found := map[rune]string{'s': control.FoundServed, 'u': control.FoundUnverified, 'U': control.FoundUnverified, 'f': control.FoundFailing}
 	for i, letter := range samples {
 		var all []stateSample
 		if letter != '-' {
-			all = []stateSample{{service: "pos", found: found[letter]}}
+			all = []stateSample{{service: "pos", found: found[letter], summary: string(letter)}}
 		}
 		r.record(all, c, start.Add(time.Duration(i)*time.Second))
 	}
@@ -59,6 +60,22 @@ func TestStatesAreRecordedWithTheirOnset(t *testing.T) {
 	} {
 		if diff := cmp.Diff(want, recordSamples(samples)); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", samples, diff)
+		}
+	}
+}
+
+func TestFailureEndsAlthoughTheNextStatesAreBrief(t *testing.T) {
+	for samples, want := range map[string]string{
+		"ssffuu":      "unverified from 4",
+		"ssffsuUU":    "unverified from 4",
+		"ssffuUuUU":   "unverified from 4",
+		"ssffsfsuUU":  "unverified from 6",
+		"ssffuss":     "served from 5",
+		"ssffssuUuuu": "unverified from 8",
+	} {
+		events := recordSamples(samples)
+		if got := events[len(events)-1]; got != want {
+			t.Errorf("%s: the records are %q, want the last to be %q", samples, events, want)
 		}
 	}
 }
