@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
@@ -31,7 +32,7 @@ func TestAddressFirstRouteLast(t *testing.T) {
 		r.wantTrace("up again", "0s address put 10.255.0.10/32 metric 0", "0s bgp put 10.255.0.10/32 metric 100")
 		unbound = r.bgp.untilRead() + 3*time.Second
 		r.Set(nil, true)
-		wait(10 * time.Second)
+		synctest.Sleep(10 * time.Second)
 		r.wantTrace("no longer configured", "0s bgp remove 10.255.0.10/32", unbound.String()+" address remove 10.255.0.10/32")
 		if got := r.Status(); len(got)+len(r.address.objects)+len(r.routes[0].objects) != 0 {
 			t.Errorf("not forgotten: %+v", got)
@@ -49,18 +50,18 @@ func TestAddressStaysUntilWithdrawalIsSent(t *testing.T) {
 		r.wantTrace("while leaving", "0s bgp remove 10.255.0.10/32")
 		r.addr.wantRoutes("while leaving", address)
 		r.bgp.overridePlace(Place{Name: "here", State: Unconfirmed}) // sent, but not confirmed
-		wait(10 * time.Second)
+		synctest.Sleep(10 * time.Second)
 		r.addr.wantRoutes("after")
 		if st := r.status(); st.Settled() || st.Differs.IsZero() {
 			t.Errorf("an unconfirmed withdraw passes for settled: %+v", st)
 		}
 		r.Set(nil, true)
-		wait(time.Minute)
+		synctest.Sleep(time.Minute)
 		if n := len(r.Status()); n != 1 {
 			t.Errorf("%d VIPs in the status while the withdraw is not confirmed, want 1", n)
 		}
 		r.bgp.overridePlace()
-		wait(time.Second)
+		synctest.Sleep(time.Second)
 		if n := len(r.Status()); n != 0 {
 			t.Errorf("%d VIPs in the status after that", n)
 		}
@@ -70,7 +71,7 @@ func TestAddressStaysUntilWithdrawalIsSent(t *testing.T) {
 // A route is settled only after read-back, because its places are unknown until then. Read-back follows within two ReadGaps.
 func TestAnnouncedMeansReadBack(t *testing.T) {
 	withRig(t, func(r *rig) {
-		wait(time.Second)
+		synctest.Sleep(time.Second)
 		r.bgp.set("read", errTest)
 		r.set(Announce, 100, 10*time.Second)
 		r.bgp.wantRoutes("taken", route)
@@ -78,7 +79,7 @@ func TestAnnouncedMeansReadBack(t *testing.T) {
 			t.Errorf("what was not read back passes for settled: %+v", st)
 		}
 		r.bgp.set("read", nil)
-		wait(2 * time.Second)
+		synctest.Sleep(2 * time.Second)
 		if st := r.status(); !st.Settled() || !st.Differs.IsZero() {
 			t.Errorf("read back, and not settled: %+v", st)
 		}
@@ -94,14 +95,14 @@ func TestAnnouncedMeansReadBack(t *testing.T) {
 // A daemon that stops during its first announcement must not treat the route as withdrawn because it has not been read back yet.
 func TestStopDuringTheAnnouncementWaitsForTheWithdraw(t *testing.T) {
 	withRig(t, func(r *rig) {
-		wait(time.Second)
+		synctest.Sleep(time.Second)
 		r.bgp.slow = time.Second
 		r.set(Announce, 100, 500*time.Millisecond)
 		r.Set(one(Withdraw, 100), true)
 		if st, known := r.Status()[0].Routes["bgp"]; !known || st.Released() || st.Settled() {
 			t.Errorf("while the announcement is on its way: known %v, %+v", known, st)
 		}
-		wait(5 * time.Second)
+		synctest.Sleep(5 * time.Second)
 		r.bgp.wantRoutes("in the end")
 		if st := r.status(); !st.Released() || !st.Settled() {
 			t.Errorf("after the withdraw: %+v", st)
@@ -130,7 +131,7 @@ func TestNoRouteWithoutTheAddress(t *testing.T) {
 			t.Errorf("status does not tell: %+v", st)
 		}
 		r.addr.set("put", nil)
-		wait(1100 * time.Millisecond) // the longest pause between attempts is 1 s
+		synctest.Sleep(1100 * time.Millisecond) // the longest pause between attempts is 1 s
 		r.bgp.wantRoutes("with it", route)
 	})
 }
@@ -143,17 +144,17 @@ func TestForeignRemoval(t *testing.T) {
 		r.resetTrace()
 		read := r.addr.untilRead()
 		r.addr.removeExternally()
-		wait(5 * time.Second)
+		synctest.Sleep(5 * time.Second)
 		r.wantTrace("the address", read.String()+" address put 10.255.0.10/32 metric 0")
 		read = r.bgp.untilRead()
 		r.bgp.removeExternally()
-		wait(5 * time.Second)
+		synctest.Sleep(5 * time.Second)
 		r.wantTrace("the route", read.String()+" bgp put 10.255.0.10/32 metric 100")
 		r.addr.set("put", errTest)
 		r.addr.removeExternally()
-		wait(time.Second)
+		synctest.Sleep(time.Second)
 		r.bgp.wantRoutes("VIP lost for a second", route)
-		wait(2 * time.Second)
+		synctest.Sleep(2 * time.Second)
 		r.bgp.wantRoutes("VIP lost for longer")
 	})
 }
@@ -163,12 +164,12 @@ func TestAddressWithoutEffect(t *testing.T) {
 	withRig(t, func(r *rig) {
 		r.set(Announce, 100, 5*time.Second)
 		r.addr.overridePlace(Place{Name: "here", State: Pending})
-		wait(time.Second)
+		synctest.Sleep(time.Second)
 		r.bgp.wantRoutes("within the grace", route)
-		wait(2 * time.Second)
+		synctest.Sleep(2 * time.Second)
 		r.bgp.wantRoutes("after it")
 		r.addr.overridePlace()
-		wait(1100 * time.Millisecond)
+		synctest.Sleep(1100 * time.Millisecond)
 		r.bgp.wantRoutes("repaired", route)
 	})
 }
@@ -180,7 +181,7 @@ func TestAdoption(t *testing.T) {
 		r.addr.addLeftovers(stale, Route{Prefix: pfx(vip1), Local: LocalAddress})
 		r.bgp.addLeftovers(stale, Route{Prefix: pfx(vip1), Attrs: Attrs{Metric: 100}})
 		r.Set(one(Leave, 100), false)
-		wait(20 * time.Second)
+		synctest.Sleep(20 * time.Second)
 		r.wantTrace("before the inputs are complete")
 		r.set(Announce, 100, 20*time.Second)
 		r.addr.wantRoutes("leftovers", address)
@@ -205,7 +206,7 @@ func TestBindModes(t *testing.T) {
 				v := one(action, 100)
 				v[0].Bind = tt.bind
 				r.Set(v, true)
-				wait(10 * time.Second)
+				synctest.Sleep(10 * time.Second)
 				r.addr.wantRoutes(fmt.Sprint(tt.bind, action), local...)
 				r.bgp.wantRoutes(fmt.Sprint(tt.bind, action), routes...)
 			}
@@ -213,7 +214,7 @@ func TestBindModes(t *testing.T) {
 			set(Announce, tt.up, []string{route})
 			set(Withdraw, tt.down, nil)
 			r.Set(nil, true)
-			wait(10 * time.Second)
+			synctest.Sleep(10 * time.Second)
 			r.addr.wantRoutes("no longer configured")
 		})
 	}
@@ -240,14 +241,14 @@ func TestEveryChangeReachesTheTarget(t *testing.T) {
 			change(&next)
 			v = []*VIP{&next}
 			r.Set(v, true)
-			wait(time.Second)
+			synctest.Sleep(time.Second)
 			if got := r.bgp.have[next.Prefix]; !reflect.DeepEqual(next.Attrs, got.Attrs) || !reflect.DeepEqual(next.Towards, got.Towards) {
 				t.Errorf("%s: there is %+v, want %+v", name, got, next)
 			}
 			again := next
 			r.resetTrace()
 			r.Set([]*VIP{&again}, true)
-			wait(time.Minute)
+			synctest.Sleep(time.Minute)
 			r.wantTrace(name + ", and the same again")
 		}
 	})
@@ -273,28 +274,28 @@ func TestOnlyChangedVIPsAreTouched(t *testing.T) {
 	withRig(t, func(r *rig) {
 		all := many(20, 10)
 		r.Set(all, true)
-		wait(time.Millisecond)
+		synctest.Sleep(time.Millisecond)
 		if n := len(r.bgp.have); n != 19 {
 			t.Errorf("%d routes are there at once, want 19", n)
 		}
-		wait(5 * time.Second)
+		synctest.Sleep(5 * time.Second)
 		r.resetTrace()
 		changed := *all[15]
 		changed.Attrs.Metric = 300
 		all = slices.Concat(all[:15], []*VIP{&changed}, all[16:19])
 		r.Set(all, true)
-		wait(5 * time.Second)
+		synctest.Sleep(5 * time.Second)
 		if len(r.trace) != 2 || len(r.Status()) != 19 { // the last one is removed
 			t.Errorf("changes are %q, want two; status has %d", r.trace, len(r.Status()))
 		}
 		r.resetTrace()
 		other := slices.Concat(many(20, 12)[12:13], all[13:]) // the first 12 are removed, and the rest move up
 		r.Set(other, true)
-		wait(time.Millisecond)
+		synctest.Sleep(time.Millisecond)
 		if n := len(r.bgp.have); n != 6 {
 			t.Errorf("%d routes are left at once, want 6", n)
 		}
-		wait(5 * time.Second)
+		synctest.Sleep(5 * time.Second)
 		if n := len(r.trace); n != 12 { // one of the first 13 was not announced
 			t.Errorf("%d changes, want 12:\n%s", n, strings.Join(r.trace, "\n"))
 		}
@@ -339,7 +340,7 @@ func TestChangesAreSignalled(t *testing.T) {
 		told("taken", `10.255.0.10/32 "atm" announce 1`)
 		r.Set(nil, true)
 		told("withdrawn", `10.255.0.10/32 "atm" withdraw 0`)
-		wait(3 * time.Second)
+		synctest.Sleep(3 * time.Second)
 		told("forgotten", `10.255.0.10/32 "" leave 0`)
 	})
 }
@@ -372,7 +373,7 @@ func TestStatusAsJSON(t *testing.T) {
 func TestTroubledListsVIPsThatDifferOrWereRepaired(t *testing.T) {
 	withRig(t, func(r *rig) {
 		want := func(when string, count int) {
-			if wait(2 * time.Second); len(r.Troubled()) != count {
+			if synctest.Sleep(2 * time.Second); len(r.Troubled()) != count {
 				t.Errorf("%s: %+v, want %d VIPs", when, r.Troubled(), count)
 			}
 		}

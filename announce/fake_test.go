@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"net/netip"
 	"reflect"
-	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -52,7 +51,7 @@ func withRig(t *testing.T, f func(r *rig)) {
 // withRigAt runs f in a synctest bubble with a running Announcer.
 func withRigAt(t *testing.T, phase time.Duration, f func(r *rig)) {
 	t.Helper()
-	bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r := &rig{t: t, start: time.Now()}
 		r.addr = newFake(r, AddressTarget)
 		r.bgp = newFake(r, "bgp")
@@ -77,25 +76,10 @@ func withRigAt(t *testing.T, phase time.Duration, f func(r *rig)) {
 	})
 }
 
-// bubble is synctest.Test on one processor. With -race and several processors, Go 1.26 shares one race detector
-// context among a bubble's timers and occasionally crashes with SIGSEGV (golang/go#78156). The detector uses
-// happens-before order, so one processor finds the same races.
-func bubble(t *testing.T, f func(t *testing.T)) {
-	t.Helper()
-	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
-	synctest.Test(t, f)
-}
-
-// wait advances virtual time by d and waits until all goroutines are blocked.
-func wait(d time.Duration) {
-	<-time.After(d)
-	synctest.Wait()
-}
-
 // set sets the desired state of the test VIP and waits for d.
 func (r *rig) set(action Action, metric uint32, d time.Duration) {
 	r.Set(one(action, metric), true)
-	wait(d)
+	synctest.Sleep(d)
 }
 
 func one(action Action, metric uint32) []*VIP {
@@ -268,7 +252,7 @@ func (f *fake) countReads(d time.Duration) int {
 		return f.reads
 	}
 	before := count()
-	wait(d)
+	synctest.Sleep(d)
 	return count() - before
 }
 

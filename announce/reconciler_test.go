@@ -3,6 +3,7 @@ package announce
 import (
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -19,7 +20,7 @@ func TestDeferredChangeIsRetriedOnTime(t *testing.T) {
 		}
 		r.wantTrace("put off", "0s bgp put 10.255.0.10/32 failed")
 		r.bgp.set("put", nil)
-		wait(1500 * time.Millisecond)
+		synctest.Sleep(1500 * time.Millisecond)
 		r.wantTrace("when it may", "1s bgp put 10.255.0.10/32 metric 200")
 		if st := r.status(); st.Err != "" || !st.Settled() {
 			t.Errorf("in the end: %+v", st)
@@ -59,9 +60,9 @@ func TestRepairsAreReported(t *testing.T) {
 			{"frr: has lost it", func() { r.bgp.overridePlace(Place{Name: "frr", State: Pending, Why: "has lost it", Lost: true}) }},
 		} {
 			tt.do()
-			wait(200 * time.Millisecond)
+			synctest.Sleep(200 * time.Millisecond)
 			r.bgp.overridePlace()
-			wait(5 * time.Second)
+			synctest.Sleep(5 * time.Second)
 			got := r.status().Repairs
 			if got == nil || got.Count != i+1 || got.What != tt.what || got.Back.Before(got.Lost) ||
 				got.Back.Sub(got.Lost) > 3*DefaultPace().ReadGap {
@@ -69,7 +70,7 @@ func TestRepairsAreReported(t *testing.T) {
 			}
 		}
 		r.bgp.overridePlace(Place{Name: "here", State: Present, Why: "sent, not confirmed"})
-		wait(time.Second)
+		synctest.Sleep(time.Second)
 		if got := r.status().Repairs; got.Count != 5 {
 			t.Errorf("a new sentence passes for a repair: %+v", got)
 		}
@@ -92,7 +93,7 @@ func TestHiddenDifference(t *testing.T) {
 				r.bgp.other = true
 				r.bgp.anew = said
 			})
-			wait(within)
+			synctest.Sleep(within)
 			if len(r.trace) != 1 || !strings.HasSuffix(r.trace[0], "bgp put 10.255.0.10/32 metric 100") {
 				t.Errorf("said: %v: what follows is %q, want one put", said, r.trace)
 			}
@@ -120,7 +121,7 @@ func TestEveryPeriodicReadIsCompared(t *testing.T) {
 			r.bgp.mu.Lock()
 			r.bgp.other = true
 			r.bgp.mu.Unlock()
-			if wait(1010 * time.Millisecond); len(r.trace) == 0 {
+			if synctest.Sleep(1010 * time.Millisecond); len(r.trace) == 0 {
 				t.Errorf("after %s at rest, a difference was not corrected within a period", rest)
 			}
 		})
@@ -132,12 +133,12 @@ func TestWithdrawWithoutReading(t *testing.T) {
 	withRig(t, func(r *rig) {
 		r.set(Announce, 100, 5*time.Second)
 		r.bgp.set("read", errTest)
-		wait(5 * time.Second)
+		synctest.Sleep(5 * time.Second)
 		r.resetTrace()
 		r.set(Withdraw, 100, time.Second)
 		r.wantTrace("withdraw", "0s bgp remove 10.255.0.10/32")
 		r.bgp.set("read", nil)
-		wait(2 * time.Second)
+		synctest.Sleep(2 * time.Second)
 		wantLog(r, `level=ERROR msg="reading back failed" target=bgp error="made to fail"`,
 			`level=INFO msg="reading back works again" target=bgp`)
 	})
@@ -164,7 +165,7 @@ func TestWithdrawIsRetried(t *testing.T) {
 			t.Errorf("status does not tell of the failing withdraw: %+v", st)
 		}
 		r.bgp.set("remove", nil)
-		wait(1050 * time.Millisecond)
+		synctest.Sleep(1050 * time.Millisecond)
 		r.bgp.wantRoutes("in the end")
 		wantLog(r,
 			`level=ERROR msg="operation failed; retrying" target=bgp operation=withdraw prefix=10.255.0.10/32 error="made to fail" failures=1`,
@@ -179,7 +180,7 @@ func TestExternalRemovalCompletesWithdrawal(t *testing.T) {
 		r.bgp.set("remove", errTest)
 		r.set(Withdraw, 100, 5*time.Second)
 		r.bgp.removeExternally()
-		wait(5 * time.Second)
+		synctest.Sleep(5 * time.Second)
 		if st := r.status(); st.Err != "" || !st.Settled() {
 			t.Errorf("nothing is left to do: %+v", st)
 		}
@@ -203,7 +204,7 @@ func TestSinceSurvivesChangeOfReason(t *testing.T) {
 			{Place{Name: "there", State: Present}, 5 * time.Second},
 		} {
 			r.bgp.overridePlace(tt.place)
-			wait(5 * time.Second)
+			synctest.Sleep(5 * time.Second)
 			if got := r.status().Places[0]; time.Since(got.Since).Round(time.Second) != tt.since || got.Why != tt.place.Why {
 				t.Errorf("%+v, want it so for %v", got, tt.since)
 			}

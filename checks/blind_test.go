@@ -4,6 +4,7 @@ import (
 	"context"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -18,7 +19,7 @@ func TestBlindCheckKeepsItsState(t *testing.T) {
 		"rate": {Rate: Rate{Over: time.Minute, Min: 90, MinSamples: 2}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			bubble(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				p := newScript(good)
 				s := specOf("a", p)
 				s.Rules = rules
@@ -52,7 +53,7 @@ func TestBlindCheckKeepsItsState(t *testing.T) {
 
 // A check that is blind from the start stays unknown.
 func TestCheckBlindFromStartStaysUnknown(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		p := newScript(blindProbe)
 		r := startRunner(t, specOf("a", p))
 		if ev := <-r.Events(); ev.State != Unknown || !ev.Blind {

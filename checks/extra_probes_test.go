@@ -3,6 +3,7 @@ package checks
 import (
 	"context"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -20,7 +21,7 @@ func startConfirmedCheck(t *testing.T) (*Runner, *script) {
 }
 
 func TestConfirmedResultsCountAtOnce(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r, p := startConfirmedCheck(t)
 		for _, res := range []Result{
 			{OK: true, Confirmed: true, Degraded: true, OnBackups: true},
@@ -45,7 +46,7 @@ func TestExtraProbesDoNotCountTowardsFall(t *testing.T) {
 	}
 	for name, fault := range map[string]func(context.Context) Result{"refuses": bad, "hangs": hangs} {
 		for offset := 10 * time.Millisecond; offset < time.Second; offset += ConfirmedInterval {
-			bubble(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				r, p := startConfirmedCheck(t)
 				elapse(offset)
 				p.set(fault)
@@ -65,7 +66,7 @@ func TestExtraProbesDoNotCountTowardsFall(t *testing.T) {
 }
 
 func TestExtraProbesStayOutOfTheStatistics(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r, _ := startConfirmedCheck(t)
 		before, _ := r.StatusOf("a")
 		elapse(10 * time.Second)

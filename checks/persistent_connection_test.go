@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -43,7 +44,7 @@ func heldSpec(key string, g *fakeHolder) Spec {
 }
 
 func TestConnectionLossCountsBetweenProbes(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		g := newFakeHolder()
 		r := startRunner(t, heldSpec("1", g))
 		if ev := <-r.Events(); ev.State != Up {
@@ -70,7 +71,7 @@ func TestConnectionLossCountsBetweenProbes(t *testing.T) {
 
 // A server that drops every connection at once is not probed more often.
 func TestConnectionLossCausesNoReconnectLoop(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		g := newFakeHolder()
 		g.set(func(ctx context.Context) Result {
 			go g.breaks()
@@ -96,7 +97,7 @@ func TestConnectionLossCausesNoReconnectLoop(t *testing.T) {
 }
 
 func TestReloadHandsOver(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		g := newFakeHolder()
 		same := newFakeHolder()
 		other := newFakeHolder()
@@ -125,7 +126,7 @@ func TestReloadHandsOver(t *testing.T) {
 }
 
 func TestStopReleases(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		g := newFakeHolder()
 		r := NewRunner(slog.New(slog.DiscardHandler), RunnerOptions{})
 		mustUpdate(t, r, heldSpec("1", g))

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"rhid/internal/sys/beat"
@@ -74,7 +75,7 @@ func TestMaintenanceFile(t *testing.T) {
 
 // The start and end of maintenance are events, and do not change the state.
 func TestMaintenanceEvents(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		p := newScript(good)
 		r := startRunner(t, specOf("a", p))
 		<-r.Events()
@@ -158,7 +159,7 @@ func TestPanicInAddressProbeFailsTheProbe(t *testing.T) {
 
 // ProbeOnce returns at the timeout even if the probe hangs.
 func TestProbeOnce(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()
 		wait := make(chan struct{})
 		res := ProbeOnce(t.Context(), ProbeFunc(func(context.Context) Result { <-wait; return Result{OK: true} }), time.Second)
@@ -171,7 +172,7 @@ func TestProbeOnce(t *testing.T) {
 
 func TestProbesFallOnThePhase(t *testing.T) {
 	for _, phase := range []time.Duration{0, time.Nanosecond, 137 * time.Millisecond, time.Second - time.Nanosecond} {
-		bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			p := newScript(good)
 			r := NewRunner(slog.New(slog.DiscardHandler), RunnerOptions{Phase: phase})
 			ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
@@ -189,7 +190,7 @@ func TestProbesFallOnThePhase(t *testing.T) {
 
 // Probes start at varying delays after their slots, within the jitter.
 func TestJitter(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		p := newScript(good)
 		s := specOf("a", p)
 		s.Timing.Jitter = 300 * time.Millisecond

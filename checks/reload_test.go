@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -17,7 +18,7 @@ func mustUpdate(t *testing.T, r *Runner, specs ...Spec) {
 }
 
 func TestUpdateSameKeyKeepsStateAndPhase(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		p, q := newScript(good), newScript(good)
 		r := startRunner(t, specOf("a", p))
 		elapse(3 * time.Second)
@@ -43,7 +44,7 @@ func TestUpdateSameKeyKeepsStateAndPhase(t *testing.T) {
 }
 
 func TestUpdateChangedKeyKeepsStateUntilDecided(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		p := newScript(good)
 		r := startRunner(t, specOf("a", p))
 		if ev := <-r.Events(); ev.State != Up {
@@ -67,7 +68,7 @@ func TestUpdateChangedKeyKeepsStateUntilDecided(t *testing.T) {
 }
 
 func TestUpdateDiscardsProbeInFlight(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		p := newScript(func(ctx context.Context) Result { <-ctx.Done(); return bad(ctx) })
 		s := specOf("a", p)
 		s.Timing.Fall = 1
@@ -93,7 +94,7 @@ func TestUpdateDiscardsProbeInFlight(t *testing.T) {
 }
 
 func TestUpdateRemovedStops(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		p := newScript(func(ctx context.Context) Result { <-ctx.Done(); return bad(ctx) })
 		r := startRunner(t, specOf("a", p), specOf("b", newScript(good)))
 		for len(p.times()) == 0 {
@@ -123,7 +124,7 @@ func TestUpdateRemovedStops(t *testing.T) {
 // A check that is removed while it hangs, and added again, must not run twice at once. It resumes when the
 // old probe ends.
 func TestUpdateHungCheckComesBack(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		release := make(chan struct{})
 		p := newScript(func(context.Context) Result { <-release; return Result{OK: true} })
 		r := startRunner(t, specOf("a", p))
@@ -150,7 +151,7 @@ func TestUpdateHungCheckComesBack(t *testing.T) {
 }
 
 func TestUpdateIntervalChange(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		p := newScript(good)
 		r := startRunner(t, specOf("a", p))
 		elapse(3 * time.Second)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -105,7 +106,7 @@ func TestRules(t *testing.T) {
 
 // Fed counts are evaluated at once. The check abstains with too few, and when they expire.
 func TestFeed(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := Spec{ID: "report@atm", Name: "report", Passive: true, Rules: Rules{Rate: Rate{Over: time.Minute, Min: 90, MinSamples: 20}}}
 		r := startRunner(t, s)
 		elapse(time.Second)
@@ -146,7 +147,7 @@ func TestFeed(t *testing.T) {
 
 // A passive check with its own probes takes a failed observation as no evidence.
 func TestFailedPassiveProbeIsNoEvidence(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		p := newScript(func(context.Context) Result {
 			return Result{OK: true, Counts: &Counts{OK: 5, Fail: 5, Detail: "resets"}}
 		})
@@ -167,7 +168,7 @@ func TestFailedPassiveProbeIsNoEvidence(t *testing.T) {
 // The counts of an overdue probe are still used. No other probe sees those connections, so a server that
 // resets them would stay in service.
 func TestCountsOfOverdueProbeAreKept(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		nothing := func(context.Context) Result { return Result{OK: true, Counts: &Counts{}} }
 		p := newScript(nothing)
 		s := specOf("a", p)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"runtime"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -86,8 +85,7 @@ func startRunner(t *testing.T, specs ...Spec) *Runner {
 
 // elapse lets time pass in the bubble.
 func elapse(d time.Duration) {
-	<-time.After(d)
-	synctest.Wait()
+	synctest.Sleep(d)
 }
 
 func wantState(t *testing.T, r *Runner, id string, want State) {
@@ -99,7 +97,7 @@ func wantState(t *testing.T, r *Runner, id string, want State) {
 }
 
 func TestRunnerRiseFallEvents(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		p := newScript(good)
 		r := startRunner(t, specOf("a", p))
 		wantState(t, r, "a", Unknown)
@@ -126,7 +124,7 @@ func TestRunnerRiseFallEvents(t *testing.T) {
 }
 
 func TestRunnerKeepsPhase(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		p := newScript(func(ctx context.Context) Result {
 			<-time.After(300 * time.Millisecond)
 			return good(ctx)
@@ -146,7 +144,7 @@ func TestRunnerKeepsPhase(t *testing.T) {
 }
 
 func TestRunnerSplaysTheStart(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var specs []Spec
 		var ps []*script
 		for i := range 100 {
@@ -172,7 +170,7 @@ func TestRunnerSplaysTheStart(t *testing.T) {
 }
 
 func TestRunnerFastIntervalWhileInDoubt(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		p := newScript(good)
 		s := specOf("a", p)
 		s.Timing = Timing{Interval: 10 * time.Second, FastInterval: time.Second, Timeout: 500 * time.Millisecond, Rise: 3, Fall: 3}
@@ -201,7 +199,7 @@ func TestRunnerFastIntervalWhileInDoubt(t *testing.T) {
 }
 
 func TestRunnerHungProbe(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		release := make(chan struct{})
 		hung := newScript(func(context.Context) Result { <-release; return Result{OK: true} })
 		other := newScript(good)
@@ -233,7 +231,7 @@ func TestRunnerHungProbe(t *testing.T) {
 }
 
 func TestRunnerTimeoutEndsContext(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		p := newScript(func(ctx context.Context) Result {
 			<-ctx.Done()
 			return Result{Cause: CauseTimeout, Detail: "no answer within 800ms"}
@@ -250,7 +248,7 @@ func TestRunnerTimeoutEndsContext(t *testing.T) {
 }
 
 func TestRunnerPanicIsAFailure(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		p := newScript(func(context.Context) Result { panic("fault") })
 		r := startRunner(t, specOf("a", p))
 		ev := <-r.Events()
@@ -261,7 +259,7 @@ func TestRunnerPanicIsAFailure(t *testing.T) {
 }
 
 func TestRunnerSlowReaderSeesLatest(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		a, b := newScript(good), newScript(good)
 		r := startRunner(t, specOf("a", a), specOf("b", b))
 		elapse(3 * time.Second)
@@ -293,7 +291,7 @@ func TestRunnerSlowReaderSeesLatest(t *testing.T) {
 }
 
 func TestRunnerRecentIsARing(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		n := 0
 		p := newScript(func(context.Context) Result { n++; return Result{OK: true, Detail: fmt.Sprint(n)} })
 		r := startRunner(t, specOf("a", p))
@@ -310,7 +308,7 @@ func TestRunnerRecentIsARing(t *testing.T) {
 }
 
 func TestRunnerProgress(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r := startRunner(t)
 		elapse(time.Millisecond)
 		for range 20 {
@@ -324,7 +322,7 @@ func TestRunnerProgress(t *testing.T) {
 }
 
 func TestRunnerRunsOnce(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r := startRunner(t)
 		synctest.Wait()
 		if err := r.Run(context.Background()); err == nil {
@@ -334,7 +332,7 @@ func TestRunnerRunsOnce(t *testing.T) {
 }
 
 func TestRunnerStopCancelsProbes(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		p := newScript(func(ctx context.Context) Result { <-ctx.Done(); return Result{} })
 		r := NewRunner(slog.New(slog.DiscardHandler), RunnerOptions{})
 		if err := r.Update([]Spec{specOf("a", p)}); err != nil {
@@ -358,18 +356,9 @@ func TestRunnerStopCancelsProbes(t *testing.T) {
 	})
 }
 
-// bubble is synctest.Test on one processor. With -race and several processors, Go 1.26 shares one race
-// context among a bubble's timers, and sometimes crashes with SIGSEGV (golang/go#78156). The race detector
-// uses happens-before order, so one processor finds the same races.
-func bubble(t *testing.T, f func(t *testing.T)) {
-	t.Helper()
-	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
-	synctest.Test(t, f)
-}
-
 func TestTimeoutsEndWhenTheCheckFalls(t *testing.T) {
 	for cause, want := range map[Cause]int{CauseTimeout: 2, CauseRefused: 0} {
-		bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			p := newScript(good)
 			r := startRunner(t, specOf("a", p))
 			<-r.Events()

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"rhid/checks/internal/tick"
@@ -37,7 +38,7 @@ func TestChecksOfOneSourceStartTogether(t *testing.T) {
 		confirmed bool
 		want      int64 // readings in 10 s
 	}{{4, false, 10}, {4, true, 40}, {40, true, 40}, {4 * fewChecks, false, 10}, {4 * fewChecks, true, 40}} {
-		bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			var readings atomic.Int64
 			var specs []Spec
 			for i := range tt.checks {

@@ -3,6 +3,7 @@ package checks
 import (
 	"context"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -20,7 +21,7 @@ func hangs(ctx context.Context) Result {
 }
 
 func TestStallDiscardsFailuresInFlight(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		p := newScript(good)
 		s := specOf("a", p)
 		s.Timing.Fall = 1
@@ -54,7 +55,7 @@ func TestStallDiscardsFailuresInFlight(t *testing.T) {
 
 // A host that has just woken is busy, so a probe may return long after its context has ended.
 func TestStalledProbeMayReturnLate(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		p := newScript(func(ctx context.Context) Result {
 			defer func() { <-time.After(500 * time.Millisecond) }()
 			return hangs(ctx)
@@ -75,7 +76,7 @@ func TestStalledProbeMayReturnLate(t *testing.T) {
 
 // A success during a stall counts, because the target did answer.
 func TestStallKeepsSuccesses(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		p := newScript(func(ctx context.Context) Result {
 			<-time.After(500 * time.Millisecond)
 			return good(ctx)
@@ -94,7 +95,7 @@ func TestStallKeepsSuccesses(t *testing.T) {
 
 // A host that keeps stalling still detects failures: after maxDiscards discarded results, one counts.
 func TestStallDiscardsAreLimited(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		p := newScript(hangs)
 		s := specOf("a", p)
 		s.Timing.Fall = 1
@@ -114,7 +115,7 @@ func TestStallDiscardsAreLimited(t *testing.T) {
 
 // Checks that became due during a stall do not all start at once.
 func TestStallDoesNotStartChecksTogether(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var specs []Spec
 		var ps []*script
 		for i := range 50 {

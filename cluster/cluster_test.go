@@ -19,7 +19,7 @@ import (
 // ready returns the published state of a service that the node announces.
 func ready(evidence string, args ...any) ServiceState {
 	why := services.Reason{Code: services.CodeHealthy, Evidence: fmt.Sprintf(evidence, args...)}
-	return ServiceState{State: services.State{Fitness: services.Ready, Reason: why, Announcing: true}, Places: 2, Of: 2}
+	return ServiceState{Fitness: services.Ready, Reason: why, Announcing: true, Places: 2, Of: 2}
 }
 
 func TestColdStartSettlesAtOnce(t *testing.T) {
@@ -462,8 +462,7 @@ func TestPublishNotifiesOnce(t *testing.T) {
 		}
 		w.publish(list[0], 2)
 		synctest.Wait()
-		<-time.After(5 * time.Millisecond)
-		synctest.Wait()
+		synctest.Sleep(5 * time.Millisecond)
 		if len(list[1].Changes()) == 0 {
 			t.Error("Changes did not tell")
 		}

@@ -9,7 +9,6 @@ import (
 	"math/rand/v2"
 	"net/netip"
 	"os"
-	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -47,10 +46,6 @@ type member struct {
 
 func inWorld(t *testing.T, n int, f func(w *world)) {
 	t.Helper()
-	// With -race, Go 1.26 shares one race detector context among a bubble's timers, and about one run in fifteen
-	// crashes with SIGSEGV (golang/go#78156). The detector uses happens-before order, so one processor finds the same
-	// races.
-	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	global.Seed(1) //nolint:staticcheck // memberlist accepts no other source
 	synctest.Test(t, func(t *testing.T) {
 		level := slog.LevelError + 8
@@ -210,8 +205,7 @@ func (m *member) problemSummary() string {
 
 // pass advances virtual time.
 func (w *world) pass(d time.Duration) {
-	<-time.After(d)
-	synctest.Wait()
+	synctest.Sleep(d)
 }
 
 // within waits until ok holds and returns how long it took; it fails after d.

@@ -56,7 +56,7 @@ func (c *Cluster) SetIntent(i Intent) error {
 // ClearIntent clears an intent, with the same durability as SetIntent. An unknown intent is not an error,
 // because another node may have it.
 func (c *Cluster) ClearIntent(kind, subject, who, why string) error {
-	return c.putIntent(&overrides.Body{Intent: overrides.Intent{Kind: kind, Subject: subject, Who: who, Why: why}, Cleared: true})
+	return c.putIntent(&overrides.Body{Kind: kind, Subject: subject, Who: who, Why: why, Cleared: true})
 }
 
 func (c *Cluster) putIntent(b *overrides.Body) error {

@@ -59,7 +59,7 @@ func TestDrainSurvivesOversizedIntents(t *testing.T) {
 		send := func(n, size int) {
 			more := strings.Repeat("x", size)
 			for i := range n {
-				b := &overrides.Body{Intent: overrides.Intent{Kind: "drain", Subject: "node:x" + strconv.Itoa(i)}}
+				b := &overrides.Body{Kind: "drain", Subject: "node:x" + strconv.Itoa(i)}
 				text := `{"kind":"drain","subject":"` + b.Subject + `","set":"2026-01-01T00:00:00Z","more":"` + more + `"}`
 				r := record.Record{Stamp: stampOf(overrides.Key(b.Kind, b.Subject), 9, 0, "n1"), Body: append([]byte{wire.BodyPlain}, text...)}
 				m.inject("n1", &message.Message{Kind: message.Records, Records: []record.Record{r}})

@@ -314,9 +314,9 @@ func TestNotSettledWithoutIntents(t *testing.T) {
 		w.set(list[0], "drain", "node:n1", 0)
 		w.pass(time.Second)
 		c := list[0].Cluster
-		b := &overrides.Body{Intent: overrides.Intent{Kind: "freeze", Subject: "cluster"}}
+		b := &overrides.Body{Kind: "freeze", Subject: "cluster"}
 		text := []byte("\x00" + `{"kind":"freeze","subject":"cluster"}`)
-		r := record.Record{Stamp: record.Stamp{Key: overrides.Key(b.Kind, b.Subject), Ver: record.Version{Hi: 9, Origin: "n1"}}, Body: text}
+		r := record.Record{Key: overrides.Key(b.Kind, b.Subject), Ver: record.Version{Hi: 9, Origin: "n1"}, Body: text}
 		now := time.Now()
 		c.mu.Lock()
 		m := c.replicator.Digest(0)

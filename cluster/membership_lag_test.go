@@ -71,7 +71,7 @@ func TestRefutedSuspicionKeepsThePeerSynchronised(t *testing.T) {
 func TestBacklogHasTheNewestStatesFirst(t *testing.T) {
 	var backlog []inbound
 	for i, kind := range []record.Kind{record.State, record.Delta, record.Intent, record.State, record.Delta, record.PeerReport} {
-		records := []record.Record{{Stamp: record.Stamp{Key: kind.Of("n1")}}}
+		records := []record.Record{{Key: kind.Of("n1")}}
 		backlog = append(backlog, inbound{message: &message.Message{Kind: message.Records, Nonce: uint64(i), Records: records}})
 	}
 	var order []uint64

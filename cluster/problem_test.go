@@ -265,7 +265,7 @@ func TestUnknownFieldsAreRelayed(t *testing.T) {
 		w.cut(func(from, to netip.Addr) bool { return (from == a && to == b) || (from == b && to == a) })
 		m := list[0]
 		m.mu.Lock()
-		err := m.replicator.PublishState(&stateBody{State: State{Load: 42}}, []byte(`{"load":42,"moon":{"phase":["new"]}}`))
+		err := m.replicator.PublishState(&stateBody{Load: 42}, []byte(`{"load":42,"moon":{"phase":["new"]}}`))
 		m.mu.Unlock()
 		if err != nil {
 			t.Fatal(err)

@@ -200,7 +200,7 @@ func TestUnsignedDeltaIsRefused(t *testing.T) {
 		next := n0.version("n0")
 		body := append([]byte{wire.BodyPlain}, `{"load":9,"previous":`+strconv.FormatUint(next.Lo, 10)+"}"...)
 		next.Lo++
-		delta := record.Record{Stamp: record.Stamp{Key: record.Delta.Of("n0"), Ver: next}, Body: body}
+		delta := record.Record{Key: record.Delta.Of("n0"), Ver: next, Body: body}
 		peers[0].inject("n2", &message.Message{Kind: message.Records, Records: []record.Record{delta}})
 		if !n0.knownTo(peers[0]) || !strings.Contains(peers[0].problemSummary(), string(ProblemIdentity)) {
 			w.t.Errorf("load %d, problems %q", peers[0].see("n0").State.Load, peers[0].problemSummary())

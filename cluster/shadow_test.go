@@ -17,7 +17,7 @@ func TestPeerInOtherModeIsNotARefusal(t *testing.T) {
 		settings := Settings{Cluster: "bank", Shadow: tt.shadow}
 		problem := settings.classify("Discarding stream with unacceptable label " + tt.peerLabel + ": from=192.0.2.2:7946")
 		view := View{
-			Self: "a", Nodes: []NodeView{{Node: Node{Name: "b"}, Resets: true}},
+			Self: "a", Nodes: []NodeView{{Name: "b", Resets: true}},
 			Problems: []Problem{{Code: ProblemCode(problem.Code), Node: "b", Cause: ProblemCause(problem.Cause)}},
 		}
 		if got := problem.Evidence; got != tt.evidence || (view.Refusal() != "") != tt.refused {

@@ -16,7 +16,7 @@ type deltaBody struct {
 	Services map[string]ServiceState `json:"services,omitempty"`
 }
 
-func (d *deltaBody) check() error { return (&stateBody{State: State{Services: d.Services}}).check() }
+func (d *deltaBody) check() error { return (&stateBody{Services: d.Services}).check() }
 
 // Base implements replication.Delta.
 func (d *deltaBody) Base() uint64 { return d.Previous }

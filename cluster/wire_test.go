@@ -24,7 +24,7 @@ func FuzzBody(f *testing.F) {
 		f.Add(uint8(3), b)
 	}
 	f.Fuzz(func(t *testing.T, kind uint8, b []byte) {
-		r := &record.Record{Stamp: record.Stamp{Key: record.Kind(kind%4 + 1).Of("drain/x")}, Body: b}
+		r := &record.Record{Key: record.Kind(kind%4 + 1).Of("drain/x"), Body: b}
 		text, err := wire.Unpack(b)
 		if err != nil {
 			return

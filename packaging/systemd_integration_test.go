@@ -25,7 +25,7 @@ func daemonPID(h *hostlab.Host) int {
 	if err != nil {
 		h.T.Fatal(err)
 	}
-	for _, word := range strings.Fields(string(pids)) {
+	for word := range strings.FieldsSeq(string(pids)) {
 		if comm, err := os.ReadFile("/proc/" + word + "/comm"); err == nil && string(comm) == "rhid\n" {
 			if pid, err := strconv.Atoi(word); err == nil {
 				return pid

@@ -61,7 +61,7 @@ func (d *decider) electSite(all []*Service) *siteElection {
 	switches := d.overridesFor(all[0].Name).siteSwitches
 	sites := rankSites(group, members, switches, asReported)
 	out := &siteElection{
-		Placement:  Placement{Group: group.Name},
+		Group:      group.Name,
 		trial:      rankSites(group, members, switches, retriesSucceed)[0],
 		afterDelay: rankSites(group, members, switches, holdDownsEnd)[0].site,
 		starting:   startingNodes(members),

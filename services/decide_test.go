@@ -58,7 +58,7 @@ func TestDecide(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			for n, v := range tt.views {
 				if s := v.Services["s"]; s.Fitness == Out {
-					v.Services["s"] = State{Fitness: Out, Reason: Reason{Code: "said", Evidence: "so"}}
+					v.Services["s"] = State{Fitness: Out, Code: "said", Evidence: "so"}
 					tt.views[n] = v
 				}
 			}

@@ -4,7 +4,7 @@ import "testing"
 
 func TestFaultDuringHoldDownEndsAShift(t *testing.T) {
 	for _, code := range []Code{CodeFailback, CodeDamped} {
-		target := State{Fitness: Trial, Reason: Reason{Code: code}, Soon: true}
+		target := State{Fitness: Trial, Code: code, Soon: true}
 		shift := func() *TrafficShift {
 			return Decide(Inputs{
 				Self: "a", Nodes: []Node{{Name: "a"}, {Name: "b"}}, Certainty: Settled,

@@ -6,7 +6,7 @@ import (
 )
 
 func TestPredictWithQuorumAndCutOff(t *testing.T) {
-	cutOff := State{Fitness: Stuck, Reason: Reason{Code: CodeCutOff}}
+	cutOff := State{Fitness: Stuck, Code: CodeCutOff}
 	backup := cutOff
 	heldDown := cutOff
 	backup.Announcing = true
@@ -57,7 +57,7 @@ func TestSimulateEndsTheCutOffOfEveryBackup(t *testing.T) {
 	in := twoSites()
 	backups := []string{"b1", "b2"}
 	for _, node := range backups {
-		in.Views[node].Services["atm"] = State{Fitness: Stuck, Reason: Reason{Code: CodeCutOff}, Announcing: true}
+		in.Views[node].Services["atm"] = State{Fitness: Stuck, Code: CodeCutOff, Announcing: true}
 	}
 	after := Simulate(in, Failure{Kind: "site", Name: "A"})
 	for _, node := range backups {

@@ -9,7 +9,7 @@ func TestPreferences(t *testing.T) {
 	ready := State{Fitness: Ready}
 	active := State{Fitness: Ready, Announcing: true}
 	less := func(s State, penalty int) State { s.Penalty = penalty; return s }
-	failed := State{Fitness: Out, Reason: Reason{Code: CodeCheckDown}}
+	failed := State{Fitness: Out, Code: CodeCheckDown}
 	graded := Service{Announcers: 1, Preferences: map[string]int{"a": 110, "b": 100, "c": 100}}
 	sticky := graded
 	shared := Service{Preferences: map[string]int{"a": 2, "b": 2, "c": 1}}

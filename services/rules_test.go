@@ -17,7 +17,7 @@ import (
 func parseView(text string) View {
 	st := State{
 		Fitness: map[byte]Fitness{'u': Unknown, 'd': Out, 'k': Stuck, 'l': Drained, 't': Trial, 'r': Ready}[text[0]],
-		Reason:  Reason{Code: CodeHealthy, Evidence: "said so"},
+		Code:    CodeHealthy, Evidence: "said so",
 	}
 	if st.Fitness < Ready {
 		st.Reason.Code = map[Fitness]Code{Unknown: CodeNotChecked, Out: CodePoolDown, Stuck: CodeNoRouter,
@@ -92,7 +92,7 @@ func (r rule) decide() Decision { return Decide(r.inputs()).Decisions[0] }
 func (r rule) inputs() Inputs {
 	in := Inputs{Self: r.self, Views: map[string]View{}, Certainty: Settled, Budget: -1}
 	s := Service{Name: "s", Announcers: 1}
-	for _, f := range strings.Fields(r.nodes) {
+	for f := range strings.FieldsSeq(r.nodes) {
 		name, says, _ := strings.Cut(f, "=")
 		in.Nodes = append(in.Nodes, Node{Name: name, Site: strings.ToUpper(name[:1])})
 		in.Views[name] = parseView(says)

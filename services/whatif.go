@@ -294,7 +294,7 @@ func AllHealthy(nodes []Node, services []Service) Inputs {
 	for _, n := range nodes {
 		v := View{Alive: true, Services: map[string]State{}}
 		for _, s := range services {
-			v.Services[s.Name] = State{Fitness: Ready, Reason: Reason{Code: CodeHealthy, Evidence: "assumed healthy"}}
+			v.Services[s.Name] = State{Fitness: Ready, Code: CodeHealthy, Evidence: "assumed healthy"}
 		}
 		in.Views[n.Name] = v
 	}

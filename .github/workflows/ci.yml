@@ -24,7 +24,7 @@ jobs:
     env:
       NIGHTLY: ${{ github.event_name == 'schedule' || github.event_name == 'workflow_dispatch' }}
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
       - id: list
         run: |
           if [ "$NIGHTLY" = true ]; then make -s test-parts | sed 's/^/make /'; else echo .ci/run; fi |
@@ -44,12 +44,12 @@ jobs:
       image: golang:1.27-bookworm
       options: --privileged --init --tmpfs /tmp:exec
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0 # the compatibility tests build the latest release
       - name: Trust the checkout
         run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
-      - uses: actions/cache@v5
+      - uses: actions/cache@v6
         with:
           path: |
             /go/pkg/mod

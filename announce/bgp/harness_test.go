@@ -41,7 +41,7 @@ func start(t testing.TB, allowed string, neighbours ...Neighbour) *harness {
 			st.ListenAddresses = append(st.ListenAddresses, a)
 		}
 	}
-	for _, p := range strings.Fields(allowed) {
+	for p := range strings.FieldsSeq(allowed) {
 		st.Allowed = append(st.Allowed, netip.MustParsePrefix(p))
 	}
 	return startWith(t, st)

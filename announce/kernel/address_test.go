@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
@@ -146,7 +147,7 @@ func TestAddressesLoDown(t *testing.T) {
 
 // After a flush of table local, the address remains but no longer works.
 func TestAddressesLocalRouteLost(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f, w := testWorld()
 		want := local6(announce.LocalAddress)
 		settle(t, w.address, want)

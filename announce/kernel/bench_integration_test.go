@@ -126,7 +126,7 @@ func (b *harness) addr(prefix string) *netlink.Addr {
 // veth creates the pair x0 and x1, brings both up, and returns x0.
 func (b *harness) veth() netlink.Link {
 	b.t.Helper()
-	b.must(b.h.LinkAdd(&netlink.Veth{LinkAttrs: netlink.LinkAttrs{Name: "x0"}, PeerName: "x1"}))
+	b.must(b.h.LinkAdd(&netlink.Veth{Name: "x0", PeerName: "x1"}))
 	var x0 netlink.Link
 	for _, name := range []string{"x1", "x0"} {
 		l, err := b.h.LinkByName(name)

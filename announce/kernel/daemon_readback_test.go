@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
@@ -65,7 +66,7 @@ func TestRouteStateInRoutingDaemon(t *testing.T) {
 
 // A route that FRR keeps losing is reinstalled after FRR's normal delay, a limited number of times and with backoff.
 func TestLostRouteIsReinstalled(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		back := readback.New(readback.Settings{From: []string{readback.FRR}, Interval: time.Second}, slog.New(slog.DiscardHandler))
 		k, w := testWorld()
 		w.route.confirmation = newConfirmation(back)

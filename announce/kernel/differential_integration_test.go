@@ -29,8 +29,7 @@ func stepsOf[T fmt.Stringer](name string, do func(stack, T) error) func(T) step 
 
 // errnoName returns the name of a kernel error, without its message.
 func errnoName(err error) string {
-	var errno unix.Errno
-	if errors.As(err, &errno) {
+	if errno, ok := errors.AsType[unix.Errno](err); ok {
 		return unix.ErrnoName(errno)
 	}
 	return fmt.Sprint(err)

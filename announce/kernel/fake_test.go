@@ -4,12 +4,10 @@ import (
 	"errors"
 	"log/slog"
 	"net/netip"
-	"runtime"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
@@ -310,13 +308,4 @@ func wantDump(t *testing.T, k stack, lines ...string) {
 	if diff := cmp.Diff(strings.Join(lines, "\n"), dump(k)); diff != "" {
 		t.Errorf("kernel differs (-want +got):\n%s", diff)
 	}
-}
-
-// bubble is synctest.Test on one processor. With -race and several processors, Go 1.26 shares one race detector
-// context among a bubble's timers and occasionally crashes with SIGSEGV (golang/go#78156). The detector uses
-// happens-before order, so one processor finds the same races.
-func bubble(t *testing.T, f func(t *testing.T)) {
-	t.Helper()
-	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
-	synctest.Test(t, f)
 }

@@ -25,7 +25,7 @@ func leased(s *Settings) {
 
 // The lease is renewed twice a second, and only while alive returns true.
 func TestLeaseIsRenewedOnlyWhileAlive(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		k, w := testWorld(leased)
 		ctx, cancel := context.WithCancel(t.Context())
 		var alive atomic.Bool
@@ -36,8 +36,7 @@ func TestLeaseIsRenewedOnlyWhileAlive(t *testing.T) {
 		renewals := func(d time.Duration) int {
 			synctest.Wait()
 			before := k.renewalAttempts()
-			<-time.After(d)
-			synctest.Wait()
+			synctest.Sleep(d)
 			return k.renewalAttempts() - before
 		}
 		if n := renewals(10 * time.Second); n != 20 || begun.Load() != 1 || !w.lease.held() {
@@ -160,8 +159,7 @@ func guarded(t *testing.T, changes ...func(*Settings)) (k *fake, stop func(), pa
 	go func() {
 		done <- guard(t.Context(), k, w.conf.Load().Settings, parent, k.renewals, slog.New(slog.DiscardHandler))
 	}()
-	<-time.After(time.Minute)
-	synctest.Wait()
+	synctest.Sleep(time.Minute)
 	wantDump(t, k, leasedDump...)
 	return k, cancel, parent, done
 }
@@ -174,21 +172,18 @@ var leasedDump = []string{
 }
 
 func TestGuardWithdrawsRoutes(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		k, stop, parent, done := guarded(t)
 		// An externally deleted address returns at the next renewal.
 		if err := k.delAddr(addr{prefix: owned.LeaseAddress(), link: loopback, label: "lo:rhid"}); err != nil {
 			t.Error(err)
 		}
-		<-time.After(leaseMissed)
-		synctest.Wait()
+		synctest.Sleep(leaseMissed)
 		wantDump(t, k, leasedDump...)
 		stop()
-		<-time.After(leaseMissed - leaseRenew - leasePollInterval)
-		synctest.Wait()
+		synctest.Sleep(leaseMissed - leaseRenew - leasePollInterval)
 		wantDump(t, k, leasedDump...)
-		<-time.After(leaseRenew + 2*leasePollInterval)
-		synctest.Wait()
+		synctest.Sleep(leaseRenew + 2*leasePollInterval)
 		wantDump(t, k, leasedDump[2:]...)
 		<-time.After(time.Minute)
 		select {
@@ -204,7 +199,7 @@ func TestGuardWithdrawsRoutes(t *testing.T) {
 }
 
 func TestGuardDoesNotPollWhileTheLeaseIsRenewed(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		k, stop, _, _ := guarded(t)
 		defer stop()
 		counts := func() (dumps, renewals int) {
@@ -212,8 +207,7 @@ func TestGuardDoesNotPollWhileTheLeaseIsRenewed(t *testing.T) {
 			return k.addrDumps, int(k.changes)
 		}
 		dumpsBefore, renewalsBefore := counts()
-		<-time.After(10 * time.Second)
-		synctest.Wait()
+		synctest.Sleep(10 * time.Second)
 		if dumps, renewals := counts(); dumps != dumpsBefore || renewals == renewalsBefore {
 			t.Errorf("%d reads for %d renewals", dumps-dumpsBefore, renewals-renewalsBefore)
 		}
@@ -221,7 +215,7 @@ func TestGuardDoesNotPollWhileTheLeaseIsRenewed(t *testing.T) {
 }
 
 func TestGuardOfADeadParent(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		k, stop, parent, done := guarded(t)
 		died := time.Now()
 		stop()
@@ -247,17 +241,15 @@ func TestLeaseTimeoutAppliesOnlyToLivingDaemon(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			for phase := time.Duration(0); phase < leaseRenew; phase += 70 * time.Millisecond {
-				bubble(t, func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
 					k, stop, parent, _ := guarded(t, func(s *Settings) { s.LeaseTimeout = tt.timeout })
 					<-time.After(phase)
 					if stop(); tt.dies {
 						close(parent)
 					}
-					<-time.After(tt.kept)
-					synctest.Wait()
+					synctest.Sleep(tt.kept)
 					wantDump(t, k, leasedDump...)
-					<-time.After(tt.removed - tt.kept)
-					synctest.Wait()
+					synctest.Sleep(tt.removed - tt.kept)
 					wantDump(t, k, leasedDump[2:]...)
 				})
 			}
@@ -267,7 +259,7 @@ func TestLeaseTimeoutAppliesOnlyToLivingDaemon(t *testing.T) {
 
 // If a new rhid process renews the lease, the old guard exits and leaves the routes to the new one.
 func TestGuardExitsWhenNewDaemonRenews(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		k, stop, parent, done := guarded(t)
 		close(parent)
 		if err := <-done; err != nil {

@@ -54,7 +54,7 @@ func (o ownership) take(s Settings) error {
 			continue
 		}
 		held, err := claim.Take(needed.name)
-		if errors.As(err, new(claim.HeldError)) {
+		if _, ok := errors.AsType[claim.HeldError](err); ok {
 			return conflictError(err, needed.remedy)
 		}
 		o[needed.name] = held // other errors are ignored: a sandbox without Unix sockets must not stop the daemon

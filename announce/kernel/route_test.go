@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
@@ -296,7 +297,7 @@ func TestSpacing(t *testing.T) {
 			{"announce", put(100), spacing}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			bubble(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				_, w := testWorld(func(s *Settings) { s.Spacing = spacing })
 				for _, st := range steps {
 					err := st.do(w.route)

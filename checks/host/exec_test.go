@@ -85,7 +85,7 @@ func pidsFrom(t *testing.T, file string, n int) []int {
 			return false
 		}
 		pids = nil
-		for _, f := range strings.Fields(string(b)) {
+		for f := range strings.FieldsSeq(string(b)) {
 			if pid, err := strconv.Atoi(f); err == nil {
 				pids = append(pids, pid)
 			}

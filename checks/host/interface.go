@@ -67,7 +67,7 @@ func (o *interfaceOptions) Prober(t checks.Target) (checks.Prober, error) {
 func (p *interfaceProbe) Probe(ctx context.Context) checks.Result {
 	link, f := fromKernel(ctx, p.within, func(h *netlink.Handle) (netlink.Link, error) {
 		l, err := h.LinkByName(p.device)
-		if errors.As(err, new(netlink.LinkNotFoundError)) {
+		if _, ok := errors.AsType[netlink.LinkNotFoundError](err); ok {
 			return nil, nil
 		}
 		return l, err

@@ -27,11 +27,11 @@ func TestProcessListIsScannedOnlyAfterAnExit(t *testing.T) {
 			_ = cmd.Wait()
 		}
 		t.Cleanup(stop)
-		observer := &processProbe{processOptions: processOptions{Name: name}}
+		observer := &processProbe{Name: name}
 		checktest.Eventually(t, "the process has its name", func() bool { return observer.named(fmt.Sprint(cmd.Process.Pid)) })
 		return stop
 	}
-	p := &processProbe{processOptions: processOptions{Name: name}}
+	p := &processProbe{Name: name}
 	wantCount := func(step string, want int) {
 		synctest.Test(t, func(t *testing.T) { // each bubble starts at the same time, so no rescan is due
 			if res := p.Probe(t.Context()); res.OK != (want > 0) || len(p.pids) != want {
@@ -55,7 +55,7 @@ func TestProcessIsNamedOnlyWithWatchExit(t *testing.T) {
 		t.Fatal(err)
 	}
 	for watchExit, want := range map[bool]int{true: os.Getpid(), false: 0} {
-		p := &processProbe{processOptions: processOptions{PIDFile: file, WatchExit: watchExit}}
+		p := &processProbe{PIDFile: file, WatchExit: watchExit}
 		if res := p.Probe(t.Context()); !res.OK || res.PID != want {
 			t.Errorf("watch_exit %t: %+v, want the PID %d", watchExit, res, want)
 		}

@@ -66,7 +66,7 @@ func startLimitedProxy(t *testing.T, globalMaxconn int) *limitedProxy {
 	p := &limitedProxy{server: startServer(t, "tcp 8404", lab.HAProxy(t), "-db", "-f", file), t: t}
 	p.tcp = p.prober(&tcpOptions{}, "127.0.0.1", 8001, host.Backlog{ConnectsOnly: true}.NewGuard())
 	p.http = p.prober(&httpOptions{Path: "/"}, "127.0.0.1", 8404, host.Backlog{}.NewGuard())
-	p.socket = p.prober(&haproxyOptions{haproxyAccess: haproxyAccess{Socket: socket, Backend: "echo"}, WatchMaxconn: true}, "", 0, nil)
+	p.socket = p.prober(&haproxyOptions{Socket: socket, Backend: "echo", WatchMaxconn: true}, "", 0, nil)
 	checktest.Eventually(t, "HAProxy answers", func() bool { return p.probe(p.socket).OK })
 	return p
 }

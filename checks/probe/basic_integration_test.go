@@ -69,7 +69,7 @@ func TestWebFailureModes(t *testing.T) {
 		startWeb(t, 7623, "")
 		startServer(t, "tcp 7619", "socat", "TCP4-LISTEN:7619,fork,reuseaddr", "SYSTEM:sleep 9") // for backend late
 		as := func(ca *authority, name, path string) *httpsOptions {
-			return &httpsOptions{httpOptions: httpOptions{Path: path, ExpectBody: "UP"}, clientTLS: clientTLS{CAFile: ca.file, ServerName: name}}
+			return &httpsOptions{Path: path, ExpectBody: "UP", CAFile: ca.file, ServerName: name}
 		}
 		up := as(ca, "web.example", "/ok")
 		wantStates(t, []state{
@@ -77,8 +77,8 @@ func TestWebFailureModes(t *testing.T) {
 			{"http, backend without servers", &httpOptions{Path: "/"}, 7623, "answer: HTTP status 503, wanted 200-299"},
 			{"http, backend too slow", &httpOptions{Path: "/late"}, 7623, "answer: HTTP status 504, wanted 200-299"},
 			{"healthy", up, 7621, "ok: HTTP status 200"},
-			{"expired, not verified", &httpsOptions{httpOptions: httpOptions{Path: "/ok"},
-				clientTLS: clientTLS{ServerName: "old.example", SkipVerify: true}}, 7621,
+			{"expired, not verified", &httpsOptions{Path: "/ok",
+				ServerName: "old.example", SkipVerify: true}, 7621,
 				"ok: HTTP status 200; certificate expired 3 days ago; warn_days is 14"},
 			{"certificate expired", as(ca, "old.example", "/ok"), 7621, "tls: certificate expired 3 days ago"},
 			{"not valid yet", as(ca, "new.example", "/ok"), 7621, "tls: certificate is not valid before ..."},

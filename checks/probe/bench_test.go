@@ -26,7 +26,7 @@ func acceptAll(b *testing.B) []checks.Target {
 		b.Fatal("the accepting process said nothing")
 	}
 	var targets []checks.Target
-	for _, s := range strings.Fields(out.Text()) {
+	for s := range strings.FieldsSeq(out.Text()) {
 		targets = append(targets, targetOf(netip.MustParseAddrPort(s), time.Second))
 	}
 	return targets

@@ -2,7 +2,6 @@ package probe
 
 import (
 	"log/slog"
-	"runtime"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -12,7 +11,7 @@ import (
 )
 
 func TestBFDCheckFollowsSessionState(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var up atomic.Bool
 		up.Store(true)
 		sessions := func(router string) (bool, string) {
@@ -49,13 +48,4 @@ func TestBFDCheckFollowsSessionState(t *testing.T) {
 	if res := p.Probe(t.Context()); res.OK || res.Cause != checks.CauseInternal {
 		t.Errorf("without a daemon: %+v", res)
 	}
-}
-
-// bubble is synctest.Test on one processor. With -race and several processors, Go 1.26 shares one race
-// context among a bubble's timers, and sometimes crashes with SIGSEGV (golang/go#78156). The race detector
-// uses happens-before order, so one processor finds the same races.
-func bubble(t *testing.T, f func(t *testing.T)) {
-	t.Helper()
-	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
-	synctest.Test(t, f)
 }

@@ -9,15 +9,15 @@ import (
 )
 
 func TestDatabaseProblems(t *testing.T) {
-	wantProblems(t, &mysqlOptions{databaseLogin: databaseLogin{Password: "a", PasswordFile: "b", Expect: "1"}},
+	wantProblems(t, &mysqlOptions{Password: "a", PasswordFile: "b", Expect: "1"},
 		"password_file: cannot be combined", "user: is missing", "expect: has no effect without query")
-	wantProblems(t, &postgresOptions{clientTLS: clientTLS{CAFile: "c", ServerName: "db.example"}, User: "atm", Database: "atm", TLS: true})
-	wantProblems(t, &postgresOptions{clientTLS: clientTLS{ServerName: "db.example"}, User: strings.Repeat("x", 64), Database: "a\x00b"},
+	wantProblems(t, &postgresOptions{CAFile: "c", ServerName: "db.example", User: "atm", Database: "atm", TLS: true})
+	wantProblems(t, &postgresOptions{ServerName: "db.example", User: strings.Repeat("x", 64), Database: "a\x00b"},
 		"server_name: has no effect without tls: true", `user: "x`, `database: "a\x00b" is not a name`)
-	wantProblems(t, &postgresOptions{clientTLS: clientTLS{CertFile: "c"}, TLS: true}, "key_file: is missing")
-	wantProblems(t, &mysqlOptions{clientTLS: clientTLS{CAFile: "c"}, User: "a\x00b"}, "ca_file: has no effect without tls: true",
+	wantProblems(t, &postgresOptions{CertFile: "c", TLS: true}, "key_file: is missing")
+	wantProblems(t, &mysqlOptions{CAFile: "c", User: "a\x00b"}, "ca_file: has no effect without tls: true",
 		`user: "a\x00b" is not a name`)
-	wantProblems(t, &mysqlOptions{clientTLS: clientTLS{SkipVerify: true, CAFile: "c"}, TLS: true}, "ca_file: has no effect with skip_verify")
+	wantProblems(t, &mysqlOptions{SkipVerify: true, CAFile: "c", TLS: true}, "ca_file: has no effect with skip_verify")
 }
 
 // pg is a message of a PostgreSQL server.

@@ -51,7 +51,7 @@ func TestFTPFailureModes(t *testing.T) {
 		login := &ftpOptions{}
 		pub := &ftpOptions{Directory: "pub"}
 		file := &ftpOptions{Directory: "pub", File: "probe.txt"}
-		secure := &ftpOptions{clientTLS: clientTLS{CAFile: ca.file, ServerName: "ftp.example"}, Directory: "/pub", File: "probe.txt",
+		secure := &ftpOptions{CAFile: ca.file, ServerName: "ftp.example", Directory: "/pub", File: "probe.txt",
 			TLS: "explicit"}
 		nobody := &ftpOptions{User: "nobody-here", Password: "wrong-passw0rd"}
 		wantStates(t, []state{

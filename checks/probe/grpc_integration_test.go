@@ -60,7 +60,7 @@ func TestGRPCFailureModes(t *testing.T) {
 	plain, secure := grpcServer(t, nil, false), grpcServer(t, &good, false)
 	whole := &grpcOptions{}
 	atm := &grpcOptions{Service: "atm"}
-	trusting := &grpcOptions{clientTLS: clientTLS{CAFile: ours.file, ServerName: "atm.example"}, TLS: true, Service: "atm"}
+	trusting := &grpcOptions{CAFile: ours.file, ServerName: "atm.example", TLS: true, Service: "atm"}
 	wantStates(t, []state{
 		{"healthy", whole, plain, "ok: ...the server is SERVING..."},
 		{"healthy service", atm, plain, "ok: ...service atm is SERVING..."},
@@ -79,7 +79,7 @@ func TestGRPCFailureModes(t *testing.T) {
 		{"certificate ends soon", warningEarly(trusting), secure, warnedEarly},
 		{"certificate expired", trusting, grpcServer(t, &expired, false), "tls: certificate expired 3 days ago"},
 		{"certificate of another CA", trusting, grpcServer(t, &foreign, false), "tls: ...not trusted: CN=Other CA..."},
-		{"certificate of another name", &grpcOptions{clientTLS: clientTLS{CAFile: ours.file, ServerName: "pos.example"}, TLS: true}, secure,
+		{"certificate of another name", &grpcOptions{CAFile: ours.file, ServerName: "pos.example", TLS: true}, secure,
 			"tls: certificate is for atm.example, not for pos.example"},
 		{"no TLS where wanted", trusting, plain, "tls: ...does not speak TLS..."},
 		// Through the relay, because the server may close with a reset.

@@ -227,8 +227,8 @@ func TestHAProxyFailureModes(t *testing.T) {
 				conns = append(conns, c)
 			}
 			checktest.Eventually(t, "HAProxy has read them", func() bool {
-				return !probeOnce(t, at(haproxyOptions{haproxyAccess: haproxyAccess{Backend: "slow"}, MaxSessions: 4}), none).OK &&
-					!probeOnce(t, at(haproxyOptions{haproxyAccess: haproxyAccess{Backend: "slow"}, MaxQueue: 2}), none).OK
+				return !probeOnce(t, at(haproxyOptions{Backend: "slow", MaxSessions: 4}), none).OK &&
+					!probeOnce(t, at(haproxyOptions{Backend: "slow", MaxQueue: 2}), none).OK
 			})
 			return func() {
 				for _, c := range conns {
@@ -237,44 +237,44 @@ func TestHAProxyFailureModes(t *testing.T) {
 			}
 		}
 		checktest.Eventually(t, "HAProxy's own checks see that 9009 is closed", func() bool {
-			res := probeOnce(t, at(haproxyOptions{haproxyAccess: haproxyAccess{Backend: "pair", Server: "b"}}), none)
+			res := probeOnce(t, at(haproxyOptions{Backend: "pair", Server: "b"}), none)
 			return strings.Contains(res.Detail, "the server b is DOWN")
 		})
 		wantStates(t, []state{
-			{"healthy, socket", at(haproxyOptions{haproxyAccess: haproxyAccess{Backend: "third"}}), none,
+			{"healthy, socket", at(haproxyOptions{Backend: "third"}), none,
 				"ok: ...backend is UP: 1 of 1 active servers up with 100 % of the weight, 0 sessions, 0 waiting..."},
-			{"healthy, page", page(haproxyOptions{haproxyAccess: haproxyAccess{Backend: "third"}}), 8404,
+			{"healthy, page", page(haproxyOptions{Backend: "third"}), 8404,
 				"ok: ...backend is UP: 1 of 1..."},
-			{"one server of two, enough", at(haproxyOptions{haproxyAccess: haproxyAccess{Backend: "pair"}, MinServers: 1}), none,
+			{"one server of two, enough", at(haproxyOptions{Backend: "pair", MinServers: 1}), none,
 				"ok: ...1 of 2 active servers up with 25 % of the weight..."},
-			{"too few servers", at(haproxyOptions{haproxyAccess: haproxyAccess{Backend: "pair"}, MinServers: 2}), none,
+			{"too few servers", at(haproxyOptions{Backend: "pair", MinServers: 2}), none,
 				"answer: ...1 of 2 active servers are up, min_servers is 2..."},
-			{"no servers", at(haproxyOptions{haproxyAccess: haproxyAccess{Backend: "empty"}}), none, "degraded: the backend has no servers..."},
-			{"no servers, one needed", page(haproxyOptions{haproxyAccess: haproxyAccess{Backend: "empty"}, MinServers: 1}), 8404,
+			{"no servers", at(haproxyOptions{Backend: "empty"}), none, "degraded: the backend has no servers..."},
+			{"no servers, one needed", page(haproxyOptions{Backend: "empty", MinServers: 1}), 8404,
 				"answer: 0 of 0 active servers are up, min_servers is 1"},
-			{"too little weight", page(haproxyOptions{haproxyAccess: haproxyAccess{Backend: "pair"}, MinWeight: 50}), 8404,
+			{"too little weight", page(haproxyOptions{Backend: "pair", MinWeight: 50}), 8404,
 				"answer: ...25 % of the active servers' weight is up, min_weight is 50 %..."},
-			{"server down", at(haproxyOptions{haproxyAccess: haproxyAccess{Backend: "pair", Server: "b"}}), none,
+			{"server down", at(haproxyOptions{Backend: "pair", Server: "b"}), none,
 				"answer: ...the server b is DOWN..."},
-			{"backend in maintenance", at(haproxyOptions{haproxyAccess: haproxyAccess{Backend: "third"}}),
+			{"backend in maintenance", at(haproxyOptions{Backend: "third"}),
 				while{none, admin("set server third/a state maint", "set server third/a state ready")}, "answer: ...the backend is DOWN..."},
-			{"too many sessions", at(haproxyOptions{haproxyAccess: haproxyAccess{Backend: "slow"}, MaxSessions: 4}), while{none, busy},
+			{"too many sessions", at(haproxyOptions{Backend: "slow", MaxSessions: 4}), while{none, busy},
 				"answer: ...5 sessions, max_sessions is 4..."},
-			{"queue too long", at(haproxyOptions{haproxyAccess: haproxyAccess{Backend: "slow"}, MaxQueue: 2}), while{none, busy},
+			{"queue too long", at(haproxyOptions{Backend: "slow", MaxQueue: 2}), while{none, busy},
 				"answer: ...requests are waiting, max_queue is 2..."},
-			{"no such backend", at(haproxyOptions{haproxyAccess: haproxyAccess{Backend: "none"}}), none,
+			{"no such backend", at(haproxyOptions{Backend: "none"}), none,
 				`answer: ...HAProxy has no backend "none"...`},
-			{"wrong password", &haproxyOptions{haproxyAccess: haproxyAccess{Backend: "third", User: "ops", Password: "x"}}, 8404,
+			{"wrong password", &haproxyOptions{Backend: "third", User: "ops", Password: "x"}, 8404,
 				"answer: ...HTTP status 401..."},
-			{"not the statistics page", page(haproxyOptions{haproxyAccess: haproxyAccess{Backend: "third", Path: "/x"}}), 8001,
+			{"not the statistics page", page(haproxyOptions{Backend: "third", Path: "/x"}), 8001,
 				"answer: ...the statistics of HAProxy..."},
-			{"no socket", &haproxyOptions{haproxyAccess: haproxyAccess{Socket: socket + "x", Backend: "third"}}, none,
+			{"no socket", &haproxyOptions{Socket: socket + "x", Backend: "third"}, none,
 				"refused: ...does not exist: HAProxy does not run..."},
-			{"nothing behind the socket's path", &haproxyOptions{haproxyAccess: haproxyAccess{Socket: t.TempDir(), Backend: "third"}}, none,
+			{"nothing behind the socket's path", &haproxyOptions{Socket: t.TempDir(), Backend: "third"}, none,
 				"refused: ...HAProxy does not run..."},
-			{"hung process, socket", at(haproxyOptions{haproxyAccess: haproxyAccess{Backend: "third"}}), while{limit, ha.hung},
+			{"hung process, socket", at(haproxyOptions{Backend: "third"}), while{limit, ha.hung},
 				"timeout: ...within 300ms..."},
-			{"hung process, page", page(haproxyOptions{haproxyAccess: haproxyAccess{Backend: "third"}}), while{8404, ha.hung},
+			{"hung process, page", page(haproxyOptions{Backend: "third"}), while{8404, ha.hung},
 				"timeout: connected, but no answer within 300ms"},
 		})
 	})
@@ -298,7 +298,7 @@ func TestHAProxyRatesOfRealTraffic(t *testing.T) {
 			{"third", 8001, 19, true, "too few to judge max_5xx; 19 sessions in "},
 		}
 		for _, tt := range tests {
-			p, err := newProber(&haproxyOptions{haproxyAccess: haproxyAccess{Socket: socket, Backend: tt.backend}, Max5xx: 20, MaxErrors: 10},
+			p, err := newProber(&haproxyOptions{Socket: socket, Backend: tt.backend, Max5xx: 20, MaxErrors: 10},
 				checks.Target{Limit: probeLimit})
 			if err != nil {
 				t.Error(err)

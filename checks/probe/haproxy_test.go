@@ -143,15 +143,15 @@ func TestPassiveProblems(t *testing.T) {
 		opts checks.Options
 		want string
 	}{
-		{&haproxyOptions{haproxyAccess: haproxyAccess{Backend: "a"}, Frontend: "a;b"}, `frontend: "a;b" is not the name`},
-		{&haproxyOptions{haproxyAccess: haproxyAccess{Backend: "a b"}}, `backend: "a b" is not the name`},
-		{&haproxyOptions{haproxyAccess: haproxyAccess{Backend: "a", Socket: "run/x"}}, "socket: \"run/x\" must be an absolute path"},
-		{&haproxyOptions{haproxyAccess: haproxyAccess{Backend: "a", Socket: "/x", User: "y"}}, "user: applies to the statistics page"},
-		{&haproxyOptions{haproxyAccess: haproxyAccess{Backend: "a", Path: "y"}}, `path: "y" must begin with /`},
-		{&haproxyOptions{haproxyAccess: haproxyAccess{Backend: "a", Password: "x"}}, "user: is required with a password"},
-		{&haproxyOptions{haproxyAccess: haproxyAccess{Backend: "a", User: "u", Password: "x", PasswordFile: "/x"}},
+		{&haproxyOptions{Backend: "a", Frontend: "a;b"}, `frontend: "a;b" is not the name`},
+		{&haproxyOptions{Backend: "a b"}, `backend: "a b" is not the name`},
+		{&haproxyOptions{Backend: "a", Socket: "run/x"}, "socket: \"run/x\" must be an absolute path"},
+		{&haproxyOptions{Backend: "a", Socket: "/x", User: "y"}, "user: applies to the statistics page"},
+		{&haproxyOptions{Backend: "a", Path: "y"}, `path: "y" must begin with /`},
+		{&haproxyOptions{Backend: "a", Password: "x"}, "user: is required with a password"},
+		{&haproxyOptions{Backend: "a", User: "u", Password: "x", PasswordFile: "/x"},
 			"password_file: cannot be combined"},
-		{&haproxyOptions{haproxyAccess: haproxyAccess{Backend: "a", Server: "s"}, MinServers: 1}, "server: cannot be combined"},
+		{&haproxyOptions{Backend: "a", Server: "s", MinServers: 1}, "server: cannot be combined"},
 	}
 	for _, tt := range tests {
 		ps := tt.opts.Problems()

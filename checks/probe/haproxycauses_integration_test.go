@@ -18,7 +18,7 @@ import (
 // newServersProbe returns a check of a backend. Without a socket, it reads the statistics page.
 func newServersProbe(t *testing.T, socket, backend string) checks.Prober {
 	t.Helper()
-	options := haproxyOptions{haproxyAccess: haproxyAccess{Socket: socket, Backend: backend}, WatchServers: true}
+	options := haproxyOptions{Socket: socket, Backend: backend, WatchServers: true}
 	p, err := newProber(&options, checks.Target{Host: "127.0.0.1", Port: 8404, Limit: probeLimit})
 	if err != nil {
 		t.Fatal(err)

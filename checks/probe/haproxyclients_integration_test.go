@@ -55,7 +55,7 @@ func TestHAProxyFindsFailingClients(t *testing.T) {
 		})
 		h.load(t, clientsBehindHAProxy)
 		watch := func(backend string) func() []checks.ClientFailure {
-			options := haproxyOptions{haproxyAccess: haproxyAccess{Socket: filepath.Join(h.dir, "user.sock"), Backend: backend}, WatchServers: true}
+			options := haproxyOptions{Socket: filepath.Join(h.dir, "user.sock"), Backend: backend, WatchServers: true}
 			p, err := newProber(&options, checks.Target{Limit: probeLimit})
 			if err != nil {
 				t.Fatal(err)
@@ -151,8 +151,8 @@ func TestHAProxyReadsListedBackends(t *testing.T) {
 			"web:80 atm:9100 typo:443": "degraded; [80] partly false",
 			"web:80 api:443":           "down; [80] partly false; [443] partly false",
 		} {
-			options := haproxyOptions{WatchServers: true, BackendPorts: strings.Fields(entries), Frontend: "atm"}
-			options.haproxyAccess = haproxyAccess{Socket: filepath.Join(h.dir, "user.sock"), Backend: "web"}
+			options := haproxyOptions{WatchServers: true, BackendPorts: strings.Fields(entries), Frontend: "atm",
+				haproxyAccess: haproxyAccess{Socket: filepath.Join(h.dir, "user.sock"), Backend: "web"}}
 			p, err := newProber(&options, checks.Target{Limit: probeLimit})
 			if err != nil {
 				t.Fatal(err)

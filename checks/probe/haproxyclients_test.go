@@ -39,7 +39,7 @@ func TestWhenClientsFailBehindHAProxy(t *testing.T) {
 		total := haproxyRow{status: "UP"}
 		now, pid := time.Unix(1000, 0), 1
 		everFails := false
-		for _, word := range strings.Fields(". " + tt.events) {
+		for word := range strings.FieldsSeq(". " + tt.events) {
 			events, count, _ := strings.Cut(word, "*")
 			repeats := 1
 			_, _ = fmt.Sscan(count, &repeats) // A word without a count happens once.

@@ -42,7 +42,7 @@ func startWatchedHAProxy(t *testing.T, mode string, wrapper ...string) *watchedH
 }
 
 func watchingOptions(socket string) haproxyOptions {
-	return haproxyOptions{haproxyAccess: haproxyAccess{Socket: socket, Backend: "atm"}, WatchExit: true}
+	return haproxyOptions{Socket: socket, Backend: "atm", WatchExit: true}
 }
 
 func (h *watchedHAProxy) prober() checks.Prober {

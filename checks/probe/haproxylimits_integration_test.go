@@ -73,7 +73,7 @@ func (l haproxyLimit) test(t *testing.T) { //nolint:thelper // it is the test
 	}
 	p := &limitedProxy{server: startServer(t, "tcp 8002", "sh", "-c", l.shell+"exec haproxy -db -f "+file), t: t}
 	check := func(backend string) checks.Prober {
-		return p.prober(&haproxyOptions{haproxyAccess: haproxyAccess{Socket: socket, Backend: backend}, WatchMaxconn: true}, "", 0, nil)
+		return p.prober(&haproxyOptions{Socket: socket, Backend: backend, WatchMaxconn: true}, "", 0, nil)
 	}
 	atm, pos := check("atm"), check("pos")
 	checktest.Eventually(t, "HAProxy answers", func() bool { return p.probe(atm).OK })

@@ -65,7 +65,7 @@ func (s *nameServer) ServeDNS(w dns.ResponseWriter, query *dns.Msg) {
 // newWeightProbe returns a check of the backend atm that needs 70 % of the weight. Without a socket, it reads the statistics page.
 func newWeightProbe(t *testing.T, socket string) checks.Prober {
 	t.Helper()
-	options := haproxyOptions{haproxyAccess: haproxyAccess{Socket: socket, Backend: "atm"}, WatchServers: true, MinWeight: 70}
+	options := haproxyOptions{Socket: socket, Backend: "atm", WatchServers: true, MinWeight: 70}
 	p, err := newProber(&options, checks.Target{Host: "127.0.0.1", Port: 8404, Limit: probeLimit})
 	if err != nil {
 		t.Fatal(err)

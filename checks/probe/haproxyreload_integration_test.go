@@ -76,7 +76,7 @@ func (h *reloadableHAProxy) probers(t *testing.T, backend, frontend string) map[
 			target.Host = "127.0.0.1"
 			target.Port = 8404
 		}
-		p, err := newProber(&haproxyOptions{haproxyAccess: haproxyAccess{Socket: socket, Backend: backend}, Frontend: frontend}, target)
+		p, err := newProber(&haproxyOptions{Socket: socket, Backend: backend, Frontend: frontend}, target)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -90,7 +90,7 @@ func probeTogether(t *testing.T, socket string, backends ...string) []bool {
 	var probes sync.WaitGroup
 	areUp := make([]bool, len(backends))
 	for i, backend := range backends {
-		options := haproxyOptions{haproxyAccess: haproxyAccess{Socket: socket, Backend: backend}, WatchServers: true, WatchExit: true}
+		options := haproxyOptions{Socket: socket, Backend: backend, WatchServers: true, WatchExit: true}
 		p, err := options.newProbe(checks.Target{Limit: time.Minute})
 		if err != nil {
 			t.Fatal(err)

@@ -23,7 +23,7 @@ func TestHeldFailureModes(t *testing.T) {
 		s1 := startServer(t, "tcp 7102", "openssl", "s_server", "-accept", "7102", "-cert", good, "-key", goodKey, "-quiet")
 		startServer(t, "tcp 7103", "openssl", "s_server", "-accept", "7103", "-cert", old, "-key", oldKey, "-quiet")
 		plain := &heldOptions{}
-		secure := &heldOptions{clientTLS: clientTLS{CAFile: ca.file, ServerName: "held.example"}, TLS: true}
+		secure := &heldOptions{CAFile: ca.file, ServerName: "held.example", TLS: true}
 		wantStates(t, []state{
 			{"healthy", plain, 7101, "ok: ...connected, and held..."},
 			{"healthy, TLS", secure, 7102, "ok: ...connected, and held..."},

@@ -149,7 +149,7 @@ func TestHeldTLS(t *testing.T) {
 			}
 		}), probeLimit)
 	}
-	o := &heldOptions{clientTLS: clientTLS{CAFile: ca.file, ServerName: "held.example"}, TLS: true}
+	o := &heldOptions{CAFile: ca.file, ServerName: "held.example", TLS: true}
 	h, _ := heldProber(t, o, serveTLS(-time.Hour, 90*day))
 	wantOutcome(t, h.Probe(t.Context()), "ok: connected, and held from now on")
 	wantHeld(t, h)

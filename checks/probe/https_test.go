@@ -102,7 +102,7 @@ func TestHTTPSCertificates(t *testing.T) {
 		return secure(t, &tls.Config{Certificates: []tls.Certificate{a.issue(t, from, to, names...)}})
 	}
 	wants := func(name string, o httpOptions) *httpsOptions {
-		return &httpsOptions{httpOptions: o, clientTLS: clientTLS{CAFile: ours.file, ServerName: name}}
+		return &httpsOptions{httpOptions: o, CAFile: ours.file, ServerName: name}
 	}
 	atm := wants("atm.example", httpOptions{})
 	wantStates(t, []state{
@@ -116,7 +116,7 @@ func TestHTTPSCertificates(t *testing.T) {
 		{"no name", atm, with(ours, -day, day), "tls: certificate is for no name at all, not for atm.example"},
 		{"unknown authority", atm, with(other, -day, day, "atm.example"),
 			"tls: certificate comes from an authority that is not trusted: CN=Other CA"},
-		{"anything goes", &httpsOptions{clientTLS: clientTLS{ServerName: "atm.example", SkipVerify: true}},
+		{"anything goes", &httpsOptions{ServerName: "atm.example", SkipVerify: true},
 			with(other, -30*day, -3*day, "pos.example"), "ok: HTTP status 200; certificate expired 3 days ago; warn_days is 14"},
 	})
 }
@@ -141,8 +141,8 @@ func TestHTTPSClientCertificate(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	o := httpsOptions{clientTLS: clientTLS{CAFile: ours.file, ServerName: "atm.example",
-		CertFile: writePEM(t, "CERTIFICATE", client.Certificate[0]), KeyFile: writePEM(t, "PRIVATE KEY", der)}}
+	o := httpsOptions{CAFile: ours.file, ServerName: "atm.example",
+		CertFile: writePEM(t, "CERTIFICATE", client.Certificate[0]), KeyFile: writePEM(t, "PRIVATE KEY", der)}
 	wantOutcome(t, probeOnce(t, &o, to), "ok: HTTP status 200")
 	o.CertFile = ""
 	o.KeyFile = ""

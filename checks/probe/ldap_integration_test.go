@@ -46,8 +46,8 @@ func TestLDAPFailureModes(t *testing.T) {
 	rootDSE := &ldapOptions{}
 	entry := &ldapOptions{Base: "dc=bank", Filter: "(o=Bank)"}
 	binds := &ldapOptions{BindDN: "cn=admin,dc=bank", Password: "s3cret"}
-	starts := &ldapOptions{clientTLS: clientTLS{CAFile: ours.file, ServerName: "ldap.example"}, TLS: "starttls"}
-	ldaps := &ldapOptions{clientTLS: clientTLS{CAFile: ours.file, ServerName: "ldap.example"}, TLS: "ldaps", BindDN: "cn=admin,dc=bank",
+	starts := &ldapOptions{CAFile: ours.file, ServerName: "ldap.example", TLS: "starttls"}
+	ldaps := &ldapOptions{CAFile: ours.file, ServerName: "ldap.example", TLS: "ldaps", BindDN: "cn=admin,dc=bank",
 		Password: "s3cret", Base: "dc=bank"}
 	otherName := *starts
 	otherName.ServerName = "other.example"

@@ -8,11 +8,11 @@ import (
 )
 
 func TestLDAPProblems(t *testing.T) {
-	wantProblems(t, &ldapOptions{clientTLS: clientTLS{CAFile: "c"}, TLS: "starttls", BindDN: "cn=rhid,dc=bank", PasswordFile: "p",
+	wantProblems(t, &ldapOptions{CAFile: "c", TLS: "starttls", BindDN: "cn=rhid,dc=bank", PasswordFile: "p",
 		Base: "dc=bank", Filter: "(&(uid=a)(cn=b))"})
 	wantProblems(t, &ldapOptions{BindDN: "rhid@bank.example", Password: "x"})
-	wantProblems(t, &ldapOptions{clientTLS: clientTLS{CAFile: "c"}}, "ca_file: has no effect without tls: starttls or ldaps")
-	wantProblems(t, &ldapOptions{clientTLS: clientTLS{KeyFile: "k"}, TLS: "ldaps"}, "cert_file: is missing")
+	wantProblems(t, &ldapOptions{CAFile: "c"}, "ca_file: has no effect without tls: starttls or ldaps")
+	wantProblems(t, &ldapOptions{KeyFile: "k", TLS: "ldaps"}, "cert_file: is missing")
 	wantProblems(t, &ldapOptions{BindDN: "cn=x"}, "bind_dn: needs password or password_file")
 	wantProblems(t, &ldapOptions{Password: "s3cret", PasswordFile: "p"}, "password_file: cannot be combined with password",
 		"bind_dn: is missing")

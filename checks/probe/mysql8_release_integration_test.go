@@ -47,7 +47,7 @@ func TestMySQL8CompletesHandshakes(t *testing.T) {
 		admin := startMySQL8(t)
 		target := checks.Target{Host: "10.1.1.1", Port: 3306, Limit: probeLimit}
 		for i := range 40 {
-			o := &mysqlOptions{User: fmt.Sprint("unknown", i), TLS: i%2 == 0, clientTLS: clientTLS{SkipVerify: i%2 == 0}}
+			o := &mysqlOptions{User: fmt.Sprint("unknown", i), TLS: i%2 == 0, SkipVerify: i%2 == 0}
 			wantOutcome(t, probeOnce(t, o, target), "answer: the server refused: ...")
 		}
 		wantOutcome(t, probeOnce(t, &mysqlOptions{TLS: true}, target), "tls: certificate ...")

@@ -64,7 +64,7 @@ func heldOpen(t *testing.T, to string, n int) (heal func()) {
 }
 
 func mysqlLogin(password, query, expect string) *mysqlOptions {
-	return &mysqlOptions{User: "nobody", databaseLogin: databaseLogin{Password: password, Query: query, Expect: expect}}
+	return &mysqlOptions{User: "nobody", Password: password, Query: query, Expect: expect}
 }
 
 // wantRepeatedly makes four times max_connect_errors probes with one prober.
@@ -94,7 +94,7 @@ func TestMySQLFailureModes(t *testing.T) {
 	const day = 24 * time.Hour
 	ours := newAuthority(t, "Bank CA")
 	plain := &mysqlOptions{}
-	secure := &mysqlOptions{clientTLS: clientTLS{CAFile: ours.file, ServerName: "db.example"}, TLS: true}
+	secure := &mysqlOptions{CAFile: ours.file, ServerName: "db.example", TLS: true}
 	inNamespace(t, func(t *testing.T) {
 		ipCommand(t, "ip link set lo up")
 		ipCommand(t, "ip address add 10.1.1.1/32 dev lo")
@@ -147,7 +147,7 @@ func TestMySQLFailureModes(t *testing.T) {
 			{"NULL", mysqlLogin("x", "SELECT NULL", "b"), remote, `answer: the query returned no value, wanted "b"`},
 			{"bad query", mysqlLogin("x", "SELEC", ""), remote, "answer: the query failed: ...(1064)"},
 			{"too many connections", plain, while{3306, full}, "answer: ...Too many connections (1040)..."},
-			{"certificate of another name", &mysqlOptions{clientTLS: clientTLS{CAFile: ours.file, ServerName: "other.example"}, TLS: true},
+			{"certificate of another name", &mysqlOptions{CAFile: ours.file, ServerName: "other.example", TLS: true},
 				3306, "tls: certificate is for db.example, not for other.example"},
 			{"host blocked", plain, while{remote, blocked}, "answer: ...is blocked because of many connection errors..."},
 		})

@@ -77,10 +77,10 @@ func TestPassiveEvidence(t *testing.T) {
 		for _, tt := range tests {
 			back := on(tt.back, probeLimit)
 			all := []*witness{
-				newWitness(t, "haproxy-rate", &haproxyRateOptions{haproxyAccess: haproxyAccess{Socket: socket, Backend: tt.backend}},
+				newWitness(t, "haproxy-rate", &haproxyRateOptions{Socket: socket, Backend: tt.backend},
 					checks.Target{Limit: probeLimit}, rules),
-				newWitness(t, "haproxy-rate, server", &haproxyRateOptions{haproxyAccess: haproxyAccess{Socket: socket, Backend: tt.backend,
-					Server: "a"}}, checks.Target{Limit: probeLimit}, rules),
+				newWitness(t, "haproxy-rate, server", &haproxyRateOptions{Socket: socket, Backend: tt.backend,
+					Server: "a"}, checks.Target{Limit: probeLimit}, rules),
 				newWitness(t, "tcp-diag", optionsOf("tcp-diag", nil), back, rules),
 				newWitness(t, "capture, connections", optionsOf("capture", map[string]any{"Device": "lo"}), back, rules),
 				newWitness(t, "capture, requests", optionsOf("capture", map[string]any{"Device": "lo", "Count": "requests"}), back, rules),

@@ -35,7 +35,7 @@ func TestPgBouncer(t *testing.T) {
 	const trust, scram, md5, authQuery, full = 6432, 6433, 6434, 6435, 6436
 	cert := newAuthority(t, "Bank CA").issue(t, -time.Hour, 90*day, "db.example")
 	login := func(password string) *postgresOptions {
-		return &postgresOptions{User: "atm", databaseLogin: databaseLogin{Password: password, Query: "SELECT 1"}}
+		return &postgresOptions{User: "atm", Password: password, Query: "SELECT 1"}
 	}
 	inNamespace(t, func(t *testing.T) {
 		ipCommand(t, "ip link set lo up")

@@ -105,8 +105,8 @@ func TestPostgresLogins(t *testing.T) {
 	t.Setenv("PGPASSWORD", "right") // must be ignored
 	login := func(user, password, query, expect string) *postgresOptions {
 		return &postgresOptions{
-			User: user, databaseLogin: databaseLogin{Password: password, Query: query, Expect: expect},
-			TLS: true, clientTLS: clientTLS{CAFile: ours.file, ServerName: "db.example"},
+			User: user, Password: password, Query: query, Expect: expect,
+			TLS: true, CAFile: ours.file, ServerName: "db.example",
 		}
 	}
 	inNamespace(t, func(t *testing.T) {
@@ -138,7 +138,7 @@ func TestPostgresFailureModes(t *testing.T) {
 	good := ours.issue(t, -day, 90*day, "db.example")
 	expired := ours.issue(t, -30*day, -3*day-time.Hour, "db.example")
 	plain := &postgresOptions{}
-	secure := &postgresOptions{clientTLS: clientTLS{CAFile: ours.file, ServerName: "db.example"}, TLS: true}
+	secure := &postgresOptions{CAFile: ours.file, ServerName: "db.example", TLS: true}
 	inNamespace(t, func(t *testing.T) {
 		ipCommand(t, "ip link set lo up")
 		db, data := startPostgres(t, good)
@@ -174,7 +174,7 @@ func TestPostgresFailureModes(t *testing.T) {
 			{"too many connections", plain, while{5432, full}, "answer: ...too many clients already (53300)..."},
 			{"login refused", &postgresOptions{User: "blocked"}, 5432, "answer: ...pg_hba.conf rejects connection..."},
 			{"no such database", &postgresOptions{User: "postgres", Database: "atm"}, 5432, "answer: ...does not exist (3D000)"},
-			{"certificate of another name", &postgresOptions{clientTLS: clientTLS{CAFile: ours.file, ServerName: "other.example"}, TLS: true},
+			{"certificate of another name", &postgresOptions{CAFile: ours.file, ServerName: "other.example", TLS: true},
 				5432, "tls: certificate is for db.example, not for other.example"},
 			{"certificate ends soon", warningEarly(secure), 5432, warnedEarly},
 			{"certificate expired", secure, while{5432, expire}, "tls: certificate expired 3 days ago"},

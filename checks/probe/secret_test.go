@@ -41,8 +41,7 @@ func TestSecretsAreMarked(t *testing.T) {
 	sent := []string{"send", "send_hex", "headers", "body"}
 	for _, typ := range Types() {
 		rt := reflect.TypeOf(typ.New()).Elem()
-		for i := range rt.NumField() {
-			f := rt.Field(i)
+		for f := range rt.Fields() {
 			key := f.Tag.Get("yaml")
 			secret := key == "password" || key == "secret" || strings.HasSuffix(key, "_password")
 			if (secret || slices.Contains(sent, key)) != (f.Tag.Get("secret") == "true") {

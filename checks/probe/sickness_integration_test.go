@@ -38,7 +38,7 @@ func startServer(t *testing.T, listens, name string, args ...string) *server {
 	}
 	t.Cleanup(s.end)
 	protocol, ports, _ := strings.Cut(listens, " ")
-	for _, port := range strings.Fields(ports) {
+	for port := range strings.FieldsSeq(ports) {
 		for end := time.Now().Add(time.Minute); !listening(t, protocol, port); time.Sleep(10 * time.Millisecond) {
 			if time.Now().After(end) {
 				s.end()

@@ -53,9 +53,9 @@ func TestSMTPFailureModes(t *testing.T) {
 		}
 		exim := startServer(t, "tcp 7501 7502 7503 7504", "exim4", "-bdf", "-C", conf)
 		plain := &smtpOptions{Helo: "probe.example"}
-		starttls := &smtpOptions{clientTLS: clientTLS{CAFile: ca.file, ServerName: "mail.example"}, TLS: "starttls"}
-		misnamed := &smtpOptions{clientTLS: clientTLS{CAFile: ca.file, ServerName: "shop.example"}, TLS: "starttls"}
-		implicit := &smtpOptions{clientTLS: clientTLS{CAFile: ca.file, ServerName: "mail.example"}, TLS: "implicit"}
+		starttls := &smtpOptions{CAFile: ca.file, ServerName: "mail.example", TLS: "starttls"}
+		misnamed := &smtpOptions{CAFile: ca.file, ServerName: "shop.example", TLS: "starttls"}
+		implicit := &smtpOptions{CAFile: ca.file, ServerName: "mail.example", TLS: "implicit"}
 		wantStates(t, []state{
 			{"healthy", plain, 7501, `ok: ...greeted as "mail.example ESMTP...`},
 			{"healthy, STARTTLS", starttls, 7502, "ok: ...greeted as..."},

@@ -34,13 +34,13 @@ func TestTLSFailureModes(t *testing.T) {
 		startServer(t, "tcp 7209", "openssl", "s_server", "-accept", "7209", "-cert", negative, "-key", negative+".key", "-www")
 		client := func(from *authority) *tlsOptions {
 			cert, key := from.certFiles(t, -time.Hour, day, "rhid.example")
-			return &tlsOptions{clientTLS: clientTLS{SkipVerify: true, CertFile: cert, KeyFile: key}}
+			return &tlsOptions{SkipVerify: true, CertFile: cert, KeyFile: key}
 		}
-		o := &tlsOptions{clientTLS: clientTLS{CAFile: ca.file, ServerName: "web.example"}}
-		alien := &tlsOptions{clientTLS: clientTLS{CAFile: other.file, ServerName: "web.example"}}
-		misnamed := &tlsOptions{clientTLS: clientTLS{CAFile: ca.file, ServerName: "shop.example"}}
-		strict := &tlsOptions{clientTLS: clientTLS{CAFile: ca.file, ServerName: "web.example"}, WarnDays: 30, FailDays: 10}
-		lax := &tlsOptions{clientTLS: clientTLS{SkipVerify: true}}
+		o := &tlsOptions{CAFile: ca.file, ServerName: "web.example"}
+		alien := &tlsOptions{CAFile: other.file, ServerName: "web.example"}
+		misnamed := &tlsOptions{CAFile: ca.file, ServerName: "shop.example"}
+		strict := &tlsOptions{CAFile: ca.file, ServerName: "web.example", WarnDays: 30, FailDays: 10}
+		lax := &tlsOptions{SkipVerify: true}
 		wantStates(t, []state{
 			{"healthy", o, 7201, "ok: ...TLS 1.3; certificate ends in 90 days, on ..."},
 			{"healthy, TLS 1.2", o, 7202, "ok: ...TLS 1.2; certificate ends in 90 days..."},

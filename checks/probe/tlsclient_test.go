@@ -34,7 +34,7 @@ func TestTLSVersionsAndCiphers(t *testing.T) {
 			}
 		})
 	}
-	wantProblems(t, &tlsOptions{clientTLS: clientTLS{MinVersion: "1.3", LegacyCiphers: true}}, "legacy_ciphers: has no effect")
+	wantProblems(t, &tlsOptions{MinVersion: "1.3", LegacyCiphers: true}, "legacy_ciphers: has no effect")
 }
 
 func TestTLSFilesRenewedOnDisk(t *testing.T) {

@@ -2,6 +2,7 @@ package addressprobe
 
 import (
 	"errors"
+	"maps"
 	"net/netip"
 	"testing"
 	"time"
@@ -51,9 +52,7 @@ func (n *network) run(period time.Duration) {
 			}
 		}
 		n.inFlight = nil
-		for to, result := range n.Collect() {
-			n.results[to] = result
-		}
+		maps.Copy(n.results, n.Collect())
 	}
 }
 

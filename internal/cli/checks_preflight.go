@@ -36,7 +36,7 @@ func testWithoutDaemon(cmd *cobra.Command, file, node, name string) ([]control.C
 	ctx, stop := signal.NotifyContext(cmd.Context(), syscall.SIGINT, syscall.SIGTERM) // to clean up after the children
 	reply, err := askTestWorker(ctx, cfg, file, node, name)
 	stop()
-	if cannot := new(identityError); errors.As(err, &cannot) {
+	if cannot, ok := errors.AsType[*identityError](err); ok {
 		ran, err := daemon.TestCheckOf(cmd.Context(), cfg, node, name)
 		if err == nil {
 			notes.say("note: the result may differ from the daemon's: the check ran as %s, because %v. Under systemd, exec checks run "+

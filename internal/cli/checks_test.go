@@ -23,7 +23,7 @@ func (clustered) Status(context.Context) (control.Status, error) {
 }
 
 func (clustered) Checks(_ context.Context, of, node string) ([]control.CheckState, error) {
-	up := control.CheckState{Status: checks.Status{ID: "echo@10.9.1.1:9100", State: checks.Up}, Services: []string{"atm"}}
+	up := control.CheckState{ID: "echo@10.9.1.1:9100", State: checks.Up, Services: []string{"atm"}}
 	down := up
 	down.State = checks.Down
 	down.Since = time.Now().Add(-26 * time.Hour)

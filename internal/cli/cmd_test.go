@@ -11,7 +11,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"rhid/announce"
-	"rhid/announce/bgp"
 	"rhid/internal/api/control"
 	"rhid/services"
 )
@@ -106,8 +105,8 @@ func TestPrintStatus(t *testing.T) {
 			},
 		},
 		Neighbours: []control.Neighbour{{
-			NeighbourStatus: bgp.NeighbourStatus{Name: "tor", Address: "10.1.0.1", ASN: 65000, State: "established",
-				Since: now.Add(-time.Hour), Exported: 1},
+			Name: "tor", Address: "10.1.0.1", ASN: 65000, State: "established",
+			Since: now.Add(-time.Hour), Exported: 1,
 			BFD: &control.BFD{State: "up", IntervalMS: 100, DetectionMS: 300},
 		}},
 		Alarms: []control.Alarm{{Code: "wanted-not-actual", What: "10.255.0.10/32 bgp", Detail: "wanted announced, out of sync for 9s",

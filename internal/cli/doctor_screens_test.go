@@ -275,10 +275,10 @@ func parseAlarm(line string) control.Alarm {
 	head, detail, _ := strings.Cut(strings.TrimSpace(line), ": ")
 	words := strings.Fields(head)
 	code, cause, _ := strings.Cut(words[0], "/")
-	a := control.Alarm{Code: code, What: words[1], Node: option(head, "by"), Detail: detail}
-	a.Cause = alarm.Cause(cause)
-	a.AffectedNode = option(head, "about")
-	a.InvolvedNodes = strings.Fields(strings.ReplaceAll(option(head, "involves"), ",", " "))
+	a := control.Alarm{Code: code, What: words[1], Node: option(head, "by"), Detail: detail,
+		Cause:         alarm.Cause(cause),
+		AffectedNode:  option(head, "about"),
+		InvolvedNodes: strings.Fields(strings.ReplaceAll(option(head, "involves"), ",", " "))}
 	if service, _, _ := strings.Cut(a.What, "@"); service == "atm" || service == "pos" {
 		a.Service = service
 	}

@@ -17,7 +17,7 @@ func TestExplainStartsWithTheAnswer(t *testing.T) {
 		Service: activeOn("b1", control.PathReached, "b1"),
 		Alarms: []control.Alarm{{
 			Code: control.AlarmSteppedDown, What: "atm@a1", Detail: "port 80 was unreachable", Advice: "Open it.",
-			AlarmFields: control.AlarmFields{AffectedNode: "a1"},
+			AffectedNode: "a1",
 		}},
 		Checks: []checks.Status{{ID: "one", State: checks.Up, Why: "fine"}, {ID: "two", State: checks.Down, Why: "timed out"}},
 	}

@@ -16,7 +16,7 @@ import (
 )
 
 func newImportCmd() *cobra.Command {
-	options := importer.Options{Setup: starter.Setup{AnyAddress: true}, LookupEnv: os.LookupEnv}
+	options := importer.Options{AnyAddress: true, LookupEnv: os.LookupEnv}
 	var dir string
 	questions := slices.DeleteFunc(options.Questions(), func(q *starter.Question) bool { return q.Flag == "vip" })
 	cmd := &cobra.Command{

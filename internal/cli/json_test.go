@@ -121,8 +121,7 @@ func (j *jsonFields) form(t reflect.Type, next *[]reflect.Type) string {
 }
 
 func (j *jsonFields) fields(heading string, t reflect.Type, next *[]reflect.Type) {
-	for i := range t.NumField() {
-		f := t.Field(i)
+	for f := range t.Fields() {
 		tag, tagged := f.Tag.Lookup("json")
 		name, options, _ := strings.Cut(tag, ",")
 		switch {

@@ -15,7 +15,6 @@ import (
 	"unicode/utf8"
 
 	"rhid/announce"
-	"rhid/announce/bgp"
 	"rhid/checks"
 	"rhid/internal/api/control"
 	"rhid/internal/api/controlhttp"
@@ -207,8 +206,8 @@ func TestHealthyClusterFitsOneScreen(t *testing.T) {
 	for i := range 6 {
 		s.Cluster.Nodes = append(s.Cluster.Nodes,
 			control.Node{Name: fmt.Sprintf("lb-bj-%d", i+1), Site: "beijing", Liveness: "alive", Since: now, Announcing: names[:33]})
-		s.Neighbours = append(s.Neighbours, control.Neighbour{NeighbourStatus: bgp.NeighbourStatus{Name: fmt.Sprintf("tor-bj-%d", i),
-			State: "established", Since: now, Exported: 200}})
+		s.Neighbours = append(s.Neighbours, control.Neighbour{Name: fmt.Sprintf("tor-bj-%d", i),
+			State: "established", Since: now, Exported: 200})
 	}
 	for i := range s.Cluster.Nodes {
 		for j := range s.Cluster.Nodes {

@@ -75,7 +75,7 @@ func (p page) say(format string, args ...any) {
 func wrap(text string, columns, indent int) []string {
 	var lines []string
 	line := ""
-	for _, word := range strings.Fields(text) {
+	for word := range strings.FieldsSeq(text) {
 		room := columns
 		if len(lines) > 0 {
 			room -= indent

@@ -61,7 +61,7 @@ elections with the node that really has each VIP.`,
 				lockMemory(log)
 				return runDaemon(cmd.Context(), opts)
 			})
-			if errors.As(err, new(failedStartError)) {
+			if _, ok := errors.AsType[failedStartError](err); ok {
 				return restartFromLastGood(opts, err)
 			}
 			return err

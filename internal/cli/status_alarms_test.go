@@ -43,7 +43,7 @@ func sameFaultEverywhere() []control.Alarm {
 	alarms := []control.Alarm{
 		{
 			Code: control.AlarmNoStandby, What: "pos", Service: "pos", Detail: "e: failed",
-			AlarmFields: control.AlarmFields{InvolvedNodes: []string{"e"}},
+			InvolvedNodes: []string{"e"},
 		},
 		{Code: control.AlarmNodeDead, What: "e", Detail: "no heartbeat"},
 		{Code: control.AlarmClientsFailing, What: "atm@d", Service: "atm", Detail: "0 of 9 completed"},

@@ -54,7 +54,7 @@ func webAt(node string, basis control.Basis, steppedDown ...string) control.Stat
 		status.Alarms = append(status.Alarms,
 			control.Alarm{
 				Code: control.AlarmSteppedDown, What: "web@" + other, Service: "web", Detail: "last resort",
-				AlarmFields: control.AlarmFields{AffectedNode: other},
+				AffectedNode: other,
 			})
 	}
 	return status

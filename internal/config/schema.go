@@ -263,7 +263,7 @@ func typedDefault(text string, typ any) any {
 
 func listDefault(text string, typ any) []any {
 	var out []any
-	for _, part := range strings.Split(text, ",") {
+	for part := range strings.SplitSeq(text, ",") {
 		out = append(out, typedDefault(strings.TrimSpace(part), typ))
 	}
 	return out

@@ -35,7 +35,7 @@ func TestRenewedClientCAIsUsedWithoutReload(t *testing.T) {
 	}
 	oldCA, renewedCA := issue("old"), issue("renewed")
 	oldClient, renewedClient := newClient(oldCA), newClient(renewedCA)
-	conf := &config.Web{Endpoint: config.Endpoint{TLS: issue("server")}, ClientCA: oldCA.CertFile}
+	conf := &config.Web{TLS: issue("server"), ClientCA: oldCA.CertFile}
 	d := reporting(t)
 	e := d.webEndpoint(conf)
 	e.listen = fmt.Sprint("127.0.0.1:", freePort(t, "127.0.0.1"))

@@ -95,9 +95,8 @@ func TestEndpoint(t *testing.T) {
 		t.Fatal(err)
 	}
 	dir := t.TempDir()
-	r := &config.Report{TokenFile: filepath.Join(dir, "token"), Endpoint: config.Endpoint{
-		Listen: busy.Addr().String(), TLS: &config.EndpointTLS{CertFile: filepath.Join(dir, "crt"), KeyFile: filepath.Join(dir, "key")},
-	}}
+	r := &config.Report{TokenFile: filepath.Join(dir, "token"),
+		Listen: busy.Addr().String(), TLS: &config.EndpointTLS{CertFile: filepath.Join(dir, "crt"), KeyFile: filepath.Join(dir, "key")}}
 	now := time.Now()
 	cert := certify(t, r.TLS, now.Add(time.Hour))
 	e := new(hostSystem).endpoints(d, &model.Model{Config: &config.Config{Control: config.Control{Report: r}}})[0]

@@ -14,7 +14,7 @@ import (
 func quiet() *slog.Logger { return slog.New(slog.DiscardHandler) }
 
 func TestEventsFollow(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		j := newEvents(quiet(), "a", nil)
 		got := make(chan []control.Event, 1)
 		go func() { got <- j.after(t.Context(), 0) }()
@@ -74,7 +74,7 @@ func (h *hung) Handle(context.Context, slog.Record) error {
 
 // A thousand services fail while the log is blocked: recording does not wait, and no line is lost.
 func TestBlockedLogDoesNotDelayEvents(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		h := &hung{free: make(chan struct{})}
 		j := newEvents(slog.New(h), "a", nil)
 		for range 1000 {

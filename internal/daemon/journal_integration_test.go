@@ -82,10 +82,10 @@ func (f *fleet) verifyHistory(at string, want ...string) error {
 		return err
 	}
 	for _, e := range []journal.Record{
-		{Event: control.Event{Node: "b1", Kind: "intent", What: "drain set", Detail: "CHG1"}},
-		{Event: control.Event{Node: "a1", Kind: "service", What: "withdraw"}},
-		{Event: control.Event{Node: "a1", Kind: "route", What: "withdrawn", Detail: "withdrawn everywhere"}},
-		{Event: control.Event{Node: "b1", Kind: "node", What: "dead"}},
+		{Node: "b1", Kind: "intent", What: "drain set", Detail: "CHG1"},
+		{Node: "a1", Kind: "service", What: "withdraw"},
+		{Node: "a1", Kind: "route", What: "withdrawn", Detail: "withdrawn everywhere"},
+		{Node: "b1", Kind: "node", What: "dead"},
 	} {
 		if !slices.ContainsFunc(all, func(r journal.Record) bool {
 			return r.Node == e.Node && r.Kind == e.Kind && r.What == e.What && strings.Contains(r.Detail, e.Detail)

@@ -3,7 +3,6 @@ package daemon
 import (
 	"context"
 	"log/slog"
-	"runtime"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -11,18 +10,9 @@ import (
 	"rhid/checks"
 )
 
-// bubble is synctest.Test with GOMAXPROCS=1. With -race and more processors, Go 1.26 shares one race detector context
-// between a bubble's timers, and occasionally crashes in it (golang/go#78156). The detector tracks happens-before
-// order, so it finds the same races on one processor.
-func bubble(t *testing.T, f func(t *testing.T)) {
-	t.Helper()
-	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
-	synctest.Test(t, f)
-}
-
 // Each call needs new progress of both the loop and the checks.
 func TestAlive(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		d := &Daemon{runner: checks.NewRunner(slog.New(slog.DiscardHandler), checks.RunnerOptions{})}
 		alive := d.newProgressCheck()
 		// The checks' timers fire at the same instants: let them finish first.

@@ -32,8 +32,8 @@ func TestSenderElection(t *testing.T) {
 		for _, seen := range tt.seen {
 			var nodes []cluster.NodeView
 			self := ""
-			for _, word := range strings.Fields(seen) {
-				n := cluster.NodeView{Node: cluster.Node{Name: word[:1]}, Liveness: cluster.Alive, Since: now, Started: now.Add(-time.Hour)}
+			for word := range strings.FieldsSeq(seen) {
+				n := cluster.NodeView{Name: word[:1], Liveness: cluster.Alive, Since: now, Started: now.Add(-time.Hour)}
 				switch word[1] {
 				case '*':
 					self = n.Name

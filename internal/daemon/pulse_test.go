@@ -2,11 +2,12 @@ package daemon
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
 func TestPulse(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		moved := false
 		p := &pulse{progressed: func() bool { was := moved; moved = false; return was }}
 		want := func(alive bool, when string) {

@@ -72,7 +72,7 @@ func TestClusterFindings(t *testing.T) {
 		Node: "a", Version: "1.1",
 		Alarms: []control.Alarm{
 			{Code: control.AlarmNeighbourDown, Node: "b", What: "r"},
-			{Code: control.AlarmForwarding, What: "a" + control.ForwardingNotice, AlarmFields: control.AlarmFields{Cause: alarm.CauseNotice}},
+			{Code: control.AlarmForwarding, What: "a" + control.ForwardingNotice, Cause: alarm.CauseNotice},
 			{Code: control.AlarmNeighbourDown, What: "r", Drill: true},
 		},
 		Cluster: &control.Cluster{Nodes: []control.Node{

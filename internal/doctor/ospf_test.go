@@ -111,8 +111,8 @@ func TestOSPFIsComparedWithTheFileAndTheLSAs(t *testing.T) {
 			}},
 		}
 		change(&in, &in.Interfaces[0])
-		stated := config.OSPF{DeadInterval: 4 * time.Second}
-		stated.OSPFLink = config.OSPFLink{Area: "10", AreaType: config.AreaNSSA, Network: config.NetworkBroadcast, Interface: "eth1"}
+		stated := config.OSPF{DeadInterval: 4 * time.Second,
+			OSPFLink: config.OSPFLink{Area: "10", AreaType: config.AreaNSSA, Network: config.NetworkBroadcast, Interface: "eth1"}}
 		check := newOSPFCheck(stated)
 		check.judge([]instance{in})
 		got := check.report.findings

@@ -5,13 +5,12 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"rhid/checks/probe"
 	"rhid/services"
 )
 
 func TestShortagesOfRoom(t *testing.T) {
 	standby := func(own, limit int, frontend string, frontendLimit int) Room {
-		return Room{HAProxyRoom: probe.HAProxyRoom{Connections: own, Limit: limit, Frontend: frontend, FrontendLimit: frontendLimit}}
+		return Room{Connections: own, Limit: limit, Frontend: frontend, FrontendLimit: frontendLimit}
 	}
 	active := map[string]Room{"atm": {Clients: 30}, "pos": {Clients: 20}}
 	for name, tt := range map[string]struct {

@@ -49,10 +49,10 @@ func (l *localAddresses) close() {
 
 // contains asks for the route to an address. The kernel answers that without a lock, before the request's call returns.
 func (l *localAddresses) contains(address netip.Addr) bool {
-	route := nl.RtMsg{RtMsg: unix.RtMsg{Family: uint8(ipaddr.Family(address)), Dst_len: uint8(address.BitLen())}} //nolint:gosec // small
+	route := nl.RtMsg{Family: uint8(ipaddr.Family(address)), Dst_len: uint8(address.BitLen())} //nolint:gosec // small
 	request := nl.NetlinkRequest{
-		NlMsghdr: unix.NlMsghdr{Type: unix.RTM_GETROUTE, Flags: unix.NLM_F_REQUEST},
-		RawData:  slices.Concat(route.Serialize(), nl.NewRtAttr(unix.RTA_DST, address.AsSlice()).Serialize(), l.vrf),
+		Type: unix.RTM_GETROUTE, Flags: unix.NLM_F_REQUEST,
+		RawData: slices.Concat(route.Serialize(), nl.NewRtAttr(unix.RTA_DST, address.AsSlice()).Serialize(), l.vrf),
 	}
 	var reply [unix.SizeofNlMsghdr + unix.SizeofRtMsg]byte // The kernel drops the attributes that follow.
 	l.routesMu.Lock()

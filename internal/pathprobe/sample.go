@@ -62,7 +62,7 @@ func (p *Prober) currentRound(now time.Time) *sampleRound {
 	if s.round == nil && len(s.expected) > 0 {
 		s.turn = (s.turn + 1) % len(s.expected)
 		vip := slices.SortedFunc(maps.Keys(s.expected), netip.Prefix.Compare)[s.turn]
-		s.round = &sampleRound{Sample: Sample{Expected: s.expected[vip]}, vip: vip, due: now.Add(sampleDelay), pending: map[uint64]bool{}}
+		s.round = &sampleRound{Expected: s.expected[vip], vip: vip, due: now.Add(sampleDelay), pending: map[uint64]bool{}}
 	}
 	return s.round
 }

@@ -29,11 +29,11 @@ func TestAdviceFollowsTheEvidence(t *testing.T) {
 	}
 	standby := func(finding cluster.StandbyFinding) state {
 		filtered := cluster.Path{Service: cluster.ServiceLost, Port: 443, Filtered: true}
-		return state{State: services.State{Fitness: services.Ready}, Readiness: tested(finding), Paths: []cluster.Path{filtered}}
+		return state{Fitness: services.Ready, Readiness: tested(finding), Paths: []cluster.Path{filtered}}
 	}
-	steppedDown := state{Readiness: tested(cluster.StandbyDrops)}
-	steppedDown.Code = services.CodeSteppedDown
-	closed := state{SpotChecks: []cluster.SpotCheck{{ClientEvidence: cluster.ClientEvidence{Port: 443}, Symptom: cluster.SymptomNoListener}}}
+	steppedDown := state{Readiness: tested(cluster.StandbyDrops),
+		Code: services.CodeSteppedDown}
+	closed := state{SpotChecks: []cluster.SpotCheck{{Port: 443, Symptom: cluster.SymptomNoListener}}}
 	for name, tt := range map[string]struct {
 		active, other state
 		inOutage      bool
@@ -117,7 +117,7 @@ func TestLostSiteIsNamed(t *testing.T) {
 		s.Model = &model.Model{Self: config.Node{Name: "b1"}, Config: &config.Config{}}
 		s.View = &cluster.View{Certainty: cluster.Isolated}
 		for name := range strings.FieldsSeq(dead) {
-			s.View.Nodes = append(s.View.Nodes, cluster.NodeView{Node: cluster.Node{Name: name, Site: name[:1]}, Liveness: cluster.Dead})
+			s.View.Nodes = append(s.View.Nodes, cluster.NodeView{Name: name, Site: name[:1], Liveness: cluster.Dead})
 		}
 		alarms := append([]control.Alarm{r.Alarm(control.AlarmNoHolder, time.Time{}, "")}, s.clusterAlarms()...)
 		s.blameLostSites(alarms)

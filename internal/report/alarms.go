@@ -258,7 +258,7 @@ func (s *Snapshot) clusterAlarms() []control.Alarm {
 		what := cmp.Or(p.Node, p.Address, s.Model.Config.Cluster.Name)
 		out = append(out, control.Alarm{
 			Code: string(p.Code), What: what, Since: p.Since, Detail: p.Evidence,
-			AlarmFields: control.AlarmFields{Cause: alarm.Cause(p.Cause), AffectedNode: p.Node},
+			Cause: alarm.Cause(p.Cause), AffectedNode: p.Node,
 		})
 	}
 	if s.View.Certainty == cluster.Isolated {

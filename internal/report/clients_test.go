@@ -76,7 +76,7 @@ func TestReportsSayWhatWasSeenOfTheClients(t *testing.T) {
 	} {
 		node := func(name string, state cluster.ServiceState) cluster.NodeView {
 			services := map[string]cluster.ServiceState{"atm": state}
-			return cluster.NodeView{Node: cluster.Node{Name: name, Site: "a"}, Liveness: cluster.Alive, State: &cluster.State{Services: services}}
+			return cluster.NodeView{Name: name, Site: "a", Liveness: cluster.Alive, State: &cluster.State{Services: services}}
 		}
 		s := Snapshot{View: &cluster.View{Nodes: []cluster.NodeView{
 			node("a1", tt.active), node("a2", cluster.ServiceState{Paths: []cluster.Path{tt.probe}}),

@@ -147,7 +147,7 @@ func (d *DNS) clientDataAlarms(now time.Time) []control.Alarm {
 			detail := "its client data differs from this node's, so the two may give a client different answers"
 			alarms = append(alarms, control.Alarm{
 				Code: control.AlarmDNSClientsDiffer, What: peer, Since: since, Detail: detail,
-				AlarmFields: control.AlarmFields{AffectedNode: peer},
+				AffectedNode: peer,
 			})
 		}
 	}

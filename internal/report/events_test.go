@@ -15,9 +15,7 @@ import (
 func TestAlarmKeepsItsFieldsInTheJournal(t *testing.T) {
 	alarms := []control.Alarm{{
 		Code: control.AlarmForwarding, What: "web@a", Service: "web", Detail: "why", Drill: true,
-		AlarmFields: control.AlarmFields{
-			Cause: alarm.CauseOutputChain, AffectedNode: "b", InvolvedNodes: []string{"c"}, Router: "tor", Ports: []int{443},
-		},
+		Cause: alarm.CauseOutputChain, AffectedNode: "b", InvolvedNodes: []string{"c"}, Router: "tor", Ports: []int{443},
 	}}
 	record, err := json.Marshal(AlarmChanged(alarms[0], "alarm", "begins", time.Time{}))
 	if err != nil {

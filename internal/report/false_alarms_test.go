@@ -37,7 +37,7 @@ func TestFirstSessionHasTimeToComeUp(t *testing.T) {
 func TestLostProbesInAFailoverAreNoRefusal(t *testing.T) {
 	atmVIP, posVIP := netip.MustParsePrefix("10.255.0.10/32"), netip.MustParsePrefix("10.255.0.20/32")
 	node := func(name string, states map[string]cluster.ServiceState) cluster.NodeView {
-		return cluster.NodeView{Node: cluster.Node{Name: name}, Liveness: cluster.Alive, State: &cluster.State{Services: states}}
+		return cluster.NodeView{Name: name, Liveness: cluster.Alive, State: &cluster.State{Services: states}}
 	}
 	view := &cluster.View{Nodes: []cluster.NodeView{
 		node("b", map[string]cluster.ServiceState{"atm": {State: services.State{Announcing: true}, Places: 1}}),

@@ -28,7 +28,7 @@ func TestProbesFilteredNamesTheDroppedPorts(t *testing.T) {
 		"all probes": {[]cluster.Path{{Service: cluster.ServiceLost, Port: 80}}, "", []int{80}},
 	} {
 		state := &cluster.State{Services: map[string]cluster.ServiceState{"atm": {Paths: tt.paths}}}
-		s := Snapshot{View: &cluster.View{Nodes: []cluster.NodeView{{Node: cluster.Node{Name: "a2"}, Liveness: cluster.Alive, State: state}}}}
+		s := Snapshot{View: &cluster.View{Nodes: []cluster.NodeView{{Name: "a2", Liveness: cluster.Alive, State: state}}}}
 		r := &Service{Model: &model.Service{Name: "atm", Conf: &config.Service{}}}
 		got := s.filterAlarm(r, "", func(cluster.Path) bool { return true })
 		if len(got) != 1 || got[0].Cause != tt.cause || !slices.Equal(got[0].Ports, tt.ports) {

@@ -170,8 +170,8 @@ func (v *VIPOrigins) AddAlarm(to ForeignRoutes, vip netip.Prefix) {
 	if strangers := v.matching(func(s originState) bool { return s.isStranger }); strangers != nil {
 		to[ForeignRoute{Prefix: vip}] = control.Alarm{
 			Code: control.AlarmStranger, What: vip.String(),
-			Detail:      describeOrigins(strangers) + ": an old appliance, a hijack, or a separately configured node",
-			AlarmFields: control.AlarmFields{Router: strangers[0].Router.String()},
+			Detail: describeOrigins(strangers) + ": an old appliance, a hijack, or a separately configured node",
+			Router: strangers[0].Router.String(),
 		}
 	}
 }

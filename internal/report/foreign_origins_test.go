@@ -44,7 +44,7 @@ func judgePhases(t *testing.T, phases []originPhase) (began int, detail string) 
 	c := OriginContext{Now: start, Model: m, Service: m.Services[0], VIP: cfg.Services[0].VIPs[0]}
 	node := func(name string, state cluster.ServiceState) cluster.NodeView {
 		services := map[string]cluster.ServiceState{"atm": state}
-		return cluster.NodeView{Node: cluster.Node{Name: name}, Liveness: cluster.Alive, Since: c.Now, State: &cluster.State{Services: services}}
+		return cluster.NodeView{Name: name, Liveness: cluster.Alive, Since: c.Now, State: &cluster.State{Services: services}}
 	}
 	var origins VIPOrigins
 	began = -1

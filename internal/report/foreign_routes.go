@@ -124,7 +124,7 @@ func FindForeignRoutes(m *model.Model, passes map[string]bool, vips, others map[
 		router := m.RouterName(st.Neighbour)
 		out[ForeignRoute{p, st.Neighbour, m.OurAS(st.ASPath)}] = control.Alarm{
 			Code: code, What: p.String(), Detail: "router " + router + " has " + fmt.Sprintf(format, args...),
-			AlarmFields: control.AlarmFields{Router: router},
+			Router: router,
 		}
 	}
 	for p, list := range vips {

@@ -57,7 +57,7 @@ func (s *Snapshot) forwardingAlarms() []control.Alarm {
 	raise := func(node string, cause alarm.Cause, since time.Time, detail string) {
 		a := control.Alarm{
 			Code: control.AlarmForwarding, What: node, Since: since, Detail: detail,
-			AlarmFields: control.AlarmFields{AffectedNode: node, Cause: cause},
+			AffectedNode: node, Cause: cause,
 		}
 		if cause == alarm.CauseNotice { // a notice has an ID of its own, so that it does not hide a fault
 			a.What += control.ForwardingNotice

@@ -34,7 +34,7 @@ func describeLostSite(site string, dead []string) string {
 func (s *Snapshot) deadNodeAlarm(n *cluster.NodeView) control.Alarm {
 	a := control.Alarm{
 		Code: control.AlarmNodeDead, What: n.Name, Since: n.Since, Detail: "stopped responding",
-		AlarmFields: control.AlarmFields{AffectedNode: n.Name},
+		AffectedNode: n.Name,
 	}
 	if dead := s.lostWithSite(n.Site); dead != nil {
 		a.Cause = alarm.CauseSiteLost

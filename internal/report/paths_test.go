@@ -36,13 +36,13 @@ func TestPathFromSite(t *testing.T) {
 	prober := func(name string, liveness cluster.Liveness, path cluster.Path) cluster.NodeView {
 		path.VIP = vip
 		state := &cluster.State{Services: map[string]cluster.ServiceState{"atm": {Paths: []cluster.Path{path}}}}
-		return cluster.NodeView{Node: cluster.Node{Name: name, Site: name[:1]}, Liveness: liveness, State: state}
+		return cluster.NodeView{Name: name, Site: name[:1], Liveness: liveness, State: state}
 	}
 	reaches := func(name string, nodes ...string) cluster.NodeView {
 		return prober(name, cluster.Alive, cluster.Path{Nodes: nodes})
 	}
 	type nodes = []cluster.NodeView
-	withoutProbes := cluster.NodeView{Node: cluster.Node{Name: "a2", Site: "a"}, Liveness: cluster.Alive, State: &cluster.State{}}
+	withoutProbes := cluster.NodeView{Name: "a2", Site: "a", Liveness: cluster.Alive, State: &cluster.State{}}
 	unverified := control.Path{State: control.PathUnverified}
 	for name, tt := range map[string]struct {
 		nodes nodes
@@ -78,15 +78,15 @@ func TestServiceIsVerifiedOnlyAtANodeThatIsKnownToBeHealthy(t *testing.T) {
 	vip := netip.MustParsePrefix("10.255.0.10/32")
 	node := func(name string, liveness cluster.Liveness, state cluster.ServiceState) cluster.NodeView {
 		return cluster.NodeView{
-			Node: cluster.Node{Name: name, Site: "a"}, Liveness: liveness,
+			Name: name, Site: "a", Liveness: liveness,
 			State: &cluster.State{Services: map[string]cluster.ServiceState{"atm": state}},
 		}
 	}
 	active := func(fitness services.Fitness, code services.Code) cluster.ServiceState {
-		return cluster.ServiceState{State: services.State{Announcing: true, Fitness: fitness, Reason: services.Reason{Code: code}}, Places: 1}
+		return cluster.ServiceState{Announcing: true, Fitness: fitness, Code: code, Places: 1}
 	}
 	healthy := active(services.Ready, services.CodeHealthy)
-	withdrawn := cluster.ServiceState{State: services.State{Fitness: services.Out}}
+	withdrawn := cluster.ServiceState{Fitness: services.Out}
 	type nodes = []cluster.NodeView
 	for name, tt := range map[string]struct {
 		others  nodes
@@ -114,11 +114,11 @@ func TestActiveNodesVerifyOnlyEachOther(t *testing.T) {
 	vip := netip.MustParsePrefix("10.255.0.10/32")
 	active := func(name string, liveness cluster.Liveness, ports cluster.ServiceProbe) cluster.NodeView {
 		state := cluster.ServiceState{
-			State: services.State{Announcing: true, Fitness: services.Ready}, Places: 1,
+			Announcing: true, Fitness: services.Ready, Places: 1,
 			Paths: []cluster.Path{{VIP: vip, Nodes: []string{"a1"}, Service: ports}},
 		}
 		return cluster.NodeView{
-			Node: cluster.Node{Name: name, Site: "a"}, Liveness: liveness,
+			Name: name, Site: "a", Liveness: liveness,
 			State: &cluster.State{Services: map[string]cluster.ServiceState{"atm": state}},
 		}
 	}

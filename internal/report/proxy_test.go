@@ -14,14 +14,14 @@ func TestDeadProxyIsOneFault(t *testing.T) {
 	states := map[string]cluster.ServiceState{"atm": {ProxyDown: true}, "pos": {ProxyDown: true}, "web": {ProxyDown: true}, "dns": {}}
 	s := &Snapshot{}
 	s.View = &cluster.View{Nodes: []cluster.NodeView{
-		{Node: cluster.Node{Name: "a"}, Liveness: cluster.Alive, State: &cluster.State{Services: states}},
-		{Node: cluster.Node{Name: "b"}, Liveness: cluster.Alive, State: &cluster.State{}},
+		{Name: "a", Liveness: cluster.Alive, State: &cluster.State{Services: states}},
+		{Name: "b", Liveness: cluster.Alive, State: &cluster.State{}},
 	}}
 	var alarms []control.Alarm
 	for _, what := range []string{"web@a", "atm@a", "pos@a", "dns@a", "web@b"} {
 		service, node, _ := strings.Cut(what, "@")
 		alarms = append(alarms, control.Alarm{
-			Code: control.AlarmCannotServe, What: what, Service: service, AlarmFields: control.AlarmFields{AffectedNode: node},
+			Code: control.AlarmCannotServe, What: what, Service: service, AffectedNode: node,
 		})
 	}
 	alarms = append(alarms, control.Alarm{Code: control.AlarmNoStandby, What: "pos", Service: "pos"})

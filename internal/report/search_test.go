@@ -33,7 +33,7 @@ func TestRecoveryListsTheCandidatesInTakeoverOrder(t *testing.T) {
 	} {
 		node := func(name string, state cluster.ServiceState) cluster.NodeView {
 			states := map[string]cluster.ServiceState{"atm": state}
-			return cluster.NodeView{Node: cluster.Node{Name: name}, Liveness: cluster.Alive, State: &cluster.State{Services: states}}
+			return cluster.NodeView{Name: name, Liveness: cluster.Alive, State: &cluster.State{Services: states}}
 		}
 		s := Snapshot{View: &cluster.View{Nodes: []cluster.NodeView{node("a1", tt.a1), node("b1", tt.b1), node("witness", idle)}}}
 		r := &Service{Model: &model.Service{Name: "atm", Conf: &config.Service{Order: []string{"b1", "a1"}}}}

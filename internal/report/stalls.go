@@ -48,6 +48,6 @@ func (s *Snapshot) stallAlarms() []control.Alarm {
 	}
 	return []control.Alarm{{
 		Code: control.AlarmOverloaded, What: "cpu", Since: s.Stalls.began, Detail: detail,
-		AlarmFields: control.AlarmFields{Cause: alarm.CauseStalled},
+		Cause: alarm.CauseStalled,
 	}}
 }

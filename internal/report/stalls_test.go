@@ -50,13 +50,13 @@ func TestStallExplainsWhatLooksLikeANetworkFault(t *testing.T) {
 		"lost probes":    {control.Alarm{Code: control.AlarmProbesFiltered, Service: "atm", Since: s.Now}, true},
 		"a step-down": {control.Alarm{
 			Code: control.AlarmSteppedDown, Since: s.Now,
-			AlarmFields: control.AlarmFields{AffectedNode: "a"},
+			AffectedNode: "a",
 		}, true},
 		"an older fault": {control.Alarm{Code: control.AlarmNeighbourDown, Since: s.Now.Add(-time.Minute)}, false},
 		"a peer's fault": {control.Alarm{Code: control.AlarmNeighbourDown, Node: "b", Since: s.Now}, false},
 		"a peer's death": {control.Alarm{
 			Code: control.AlarmNodeDead, Since: s.Now,
-			AlarmFields: control.AlarmFields{AffectedNode: "b"},
+			AffectedNode: "b",
 		}, false},
 		"a critical alarm": {control.Alarm{Code: control.AlarmNoHolder, Service: "atm", Since: s.Now}, false},
 	} {
@@ -78,7 +78,7 @@ func TestStallLeavesAStepDownToItsOutage(t *testing.T) {
 	s.Stalls.Add(4*time.Second, s.Now)
 	alarms := append([]control.Alarm{
 		{Code: control.AlarmClientsFailing, Service: "atm", Since: s.Now},
-		{Code: control.AlarmSteppedDown, Service: "atm", Since: s.Now, AlarmFields: control.AlarmFields{AffectedNode: "a"}},
+		{Code: control.AlarmSteppedDown, Service: "atm", Since: s.Now, AffectedNode: "a"},
 	}, s.stallAlarms()...)
 	control.LinkAlarms(alarms, "a")
 	if alarms[1].Follows != alarms[0].ID() {

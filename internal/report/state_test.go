@@ -31,7 +31,7 @@ func pair(conf config.Service, active, standby cluster.ServiceState) (*Snapshot,
 	}
 	node := func(name string, state cluster.ServiceState) cluster.NodeView {
 		all := map[string]cluster.ServiceState{"atm": state}
-		return cluster.NodeView{Node: cluster.Node{Name: name, Site: "a"}, Liveness: cluster.Alive, State: &cluster.State{Services: all}}
+		return cluster.NodeView{Name: name, Site: "a", Liveness: cluster.Alive, State: &cluster.State{Services: all}}
 	}
 	s := &Snapshot{
 		Model: &model.Model{Self: config.Node{Name: "a1"}},
@@ -54,7 +54,7 @@ func TestStateFollowsFromTheEvidence(t *testing.T) {
 	bothSilent := secondLost
 	bothSilent.Unanswered = []uint16{443, 8583}
 	seen := func(port uint16, verdict cluster.ClientVerdict) []cluster.SpotCheck {
-		return []cluster.SpotCheck{{ClientEvidence: cluster.ClientEvidence{Port: port, UDP: port != 443, Verdict: verdict}, OneWay: port == 514}}
+		return []cluster.SpotCheck{{Port: port, UDP: port != 443, Verdict: verdict, OneWay: port == 514}}
 	}
 	for name, tt := range map[string]struct {
 		conf   config.Service
@@ -163,7 +163,7 @@ func TestNodeThatHasStalledDoesNotCallADegradedServiceDown(t *testing.T) {
 // Rollouts read ServiceVerified, so it must not claim what the state doubts.
 func TestPathIsVerifiedOnlyIfTheStateIs(t *testing.T) {
 	probes := cluster.Path{Nodes: []string{"a1"}, Service: cluster.ServiceVerified}
-	failing := []cluster.SpotCheck{{ClientEvidence: cluster.ClientEvidence{Port: 443, Verdict: cluster.ClientsFailing}}}
+	failing := []cluster.SpotCheck{{Port: 443, Verdict: cluster.ClientsFailing}}
 	for name, tt := range map[string]struct {
 		certainty cluster.Certainty
 		checks    []cluster.SpotCheck
@@ -198,7 +198,7 @@ func TestEachSymptomHasItsOwnAdvice(t *testing.T) {
 	for _, symptom := range []cluster.ClientSymptom{
 		cluster.SymptomDropped, cluster.SymptomNoListener, cluster.SymptomNoReturn, cluster.SymptomUnanswered, cluster.SymptomWrongSource,
 	} {
-		check := cluster.SpotCheck{ClientEvidence: cluster.ClientEvidence{Port: 443, Verdict: cluster.ClientsFailing}, Symptom: symptom}
+		check := cluster.SpotCheck{Port: 443, Verdict: cluster.ClientsFailing, Symptom: symptom}
 		s, r := pair(config.Service{Ports: []int{443}}, cluster.ServiceState{SpotChecks: []cluster.SpotCheck{check}}, cluster.ServiceState{})
 		alarms := s.pathAlarms(r)
 		if len(alarms) != 1 || alarms[0].Row().English.Advice == general || describeCause(alarms[0].Cause, "") == "" {

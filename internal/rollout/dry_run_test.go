@@ -184,7 +184,7 @@ func TestDryRunNamesAMoveToANewNode(t *testing.T) {
 
 func TestOnlyServicesWithoutKeepConnectionsAreReset(t *testing.T) {
 	paths := control.Paths{{VIP: netip.MustParsePrefix("10.255.0.10/32")}}
-	n := &node{change: change{Node: "a", Restart: true}, keepsTunnel: true, host: &hostState{Status: &control.Status{
+	n := &node{Node: "a", Restart: true, keepsTunnel: true, host: &hostState{Status: &control.Status{
 		Cluster: &control.Cluster{Nodes: []control.Node{{Name: "a", Announcing: []string{"keeps", "starts", "stops"}}}},
 		Services: []control.Service{
 			{Name: "keeps", Paths: paths, KeepConnections: true}, {Name: "starts", Paths: paths},

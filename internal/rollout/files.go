@@ -29,7 +29,7 @@ func (n *installation) write(f file) error {
 	old, _, err := n.disk.read(f.Path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		n.replaced = append(n.replaced, replacement{file: file{Path: f.Path}})
+		n.replaced = append(n.replaced, replacement{Path: f.Path})
 		return n.disk.put(f)
 	case err != nil, bytes.Equal(old, f.Content):
 		return err
@@ -37,7 +37,7 @@ func (n *installation) write(f file) error {
 	if err := n.keep("previous", file{Path: f.Path, Content: old}); err != nil {
 		return err
 	}
-	n.replaced = append(n.replaced, replacement{file: file{Path: f.Path, Content: old, Private: f.Private}, existed: true})
+	n.replaced = append(n.replaced, replacement{Path: f.Path, Content: old, Private: f.Private, existed: true})
 	return n.disk.put(f)
 }
 

@@ -95,7 +95,7 @@ func (h history) last() storedRevision {
 	}
 	r, err := h.read(numbers[len(numbers)-1])
 	if err != nil {
-		return storedRevision{Revision: Revision{Number: numbers[len(numbers)-1]}}
+		return storedRevision{Number: numbers[len(numbers)-1]}
 	}
 	return r
 }

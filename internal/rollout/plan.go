@@ -183,7 +183,7 @@ func (r *Rollout) load() error {
 	r.salt = []byte(rand.Text())
 	r.sums = map[string]string{}
 	for i := range cfg.Nodes {
-		n := &node{change: change{Node: cfg.Nodes[i].Name}, address: cfg.Nodes[i].Address, cfg: cfg, sources: sources}
+		n := &node{Node: cfg.Nodes[i].Name, address: cfg.Nodes[i].Address, cfg: cfg, sources: sources}
 		if cfg.Written.Varies {
 			if n.cfg, n.sources, err = config.LoadSources(r.File, n.Node); err != nil {
 				return err
@@ -232,7 +232,7 @@ func (r *Rollout) removedNodes() (removed []*node) {
 	for _, old := range r.before.Cluster.Nodes {
 		address, err := netip.ParseAddr(old.Address)
 		if err == nil && old.Liveness == alive && !slices.ContainsFunc(r.nodes, func(n *node) bool { return n.Node == old.Name }) {
-			removed = append(removed, &node{change: change{Node: old.Name}, address: address})
+			removed = append(removed, &node{Node: old.Name, address: address})
 		}
 	}
 	return removed

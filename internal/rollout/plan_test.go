@@ -276,7 +276,7 @@ func TestNodeThatHandsOverIsOrderedAsAStandby(t *testing.T) {
 				Cluster:  &control.Cluster{Nodes: []control.Node{{Name: "a", Announcing: web}, {Name: "b", Announcing: web}}},
 				Services: []control.Service{{Name: "web", Handovers: []control.Handover{{Node: "b", State: state}}}},
 			},
-			nodes: []*node{{change: change{Node: "a", Role: roleUpdate}}, {change: change{Node: "b", Role: roleUpdate}}},
+			nodes: []*node{{Node: "a", Role: roleUpdate}, {Node: "b", Role: roleUpdate}},
 		}
 		r.sortSteps()
 		if got := r.nodes[0].Node; got != first {

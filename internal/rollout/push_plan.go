@@ -146,7 +146,7 @@ func (p *Push) checkLosses() error {
 func (p *Push) planRecords(now time.Time) {
 	last := p.newest().state.Last
 	if found := p.unrecordedPush(); last.Number == 0 && found != nil {
-		last = storedRevision{Revision: Revision{Number: 1, Time: now, Why: "found running", Hash: hashOf(found)}, Files: found}
+		last = storedRevision{Number: 1, Time: now, Why: "found running", Hash: hashOf(found), Files: found}
 	}
 	if last.Files != nil {
 		p.records = []storedRevision{last}

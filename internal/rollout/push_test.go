@@ -52,7 +52,7 @@ func TestMonitorTargets(t *testing.T) {
 	if diff := cmp.Diff(want, monitorTargets(cfg)); diff != "" {
 		t.Errorf("without sites or a listener (-want +got):\n%s", diff)
 	}
-	cfg.Web = &config.Web{Endpoint: config.Endpoint{Listen: "self:9443"}}
+	cfg.Web = &config.Web{Listen: "self:9443"}
 	if diff := cmp.Diff(strings.ReplaceAll(want, "9152", "9443"), monitorTargets(cfg)); diff != "" {
 		t.Errorf("with a listener (-want +got):\n%s", diff)
 	}
@@ -95,7 +95,7 @@ func pushedNode(name string, number int, content string) *pushNode {
 	n := &pushNode{state: &pushState{Installed: files.installedAt(""), Copies: files}}
 	n.Node = name
 	if number > 0 {
-		n.state.Last = storedRevision{Revision: Revision{Number: number, Hash: hashOf(files)}, Files: files}
+		n.state.Last = storedRevision{Number: number, Hash: hashOf(files), Files: files}
 		n.state.Revisions = []Revision{n.state.Last.Revision}
 	}
 	return n

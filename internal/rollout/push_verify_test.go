@@ -3,7 +3,6 @@ package rollout
 import (
 	"testing"
 
-	"rhid/announce/bgp"
 	"rhid/internal/api/control"
 )
 
@@ -14,7 +13,7 @@ func TestSessionThatIsBackStillCountsAgainstAFirewall(t *testing.T) {
 			bfd.State = "up"
 		}
 		return &control.Status{Neighbours: []control.Neighbour{
-			{NeighbourStatus: bgp.NeighbourStatus{Address: "10.1.0.2", Flaps: sessionFlaps}, Established: isUp, BFD: bfd},
+			{Address: "10.1.0.2", Flaps: sessionFlaps, Established: isUp, BFD: bfd},
 		}}
 	}
 	for name, c := range map[string]struct {

@@ -355,7 +355,7 @@ func (r *Rollout) rollBack() (err error) {
 			continue
 		}
 		answer, failed := n.agent.call(request{Op: opRollBack})
-		if errors.As(failed, new(endedError)) {
+		if _, ok := errors.AsType[endedError](failed); ok {
 			failed = errors.New("the connection has ended, so it undoes the change by itself; another rollout or push is refused until it has")
 		}
 		if failed != nil {

@@ -30,7 +30,7 @@ func TestRouterSecretChangesOnASiteAtOnce(t *testing.T) {
 			r := Rollout{cfg: cfg, ReplaceSecrets: tt.replace}
 			err := r.resolveReplaceSecrets()
 			for name, role := range map[string]role{"a1": roleUpdate, "a2": roleUpdate, "b1": tt.roleOfB} {
-				r.nodes = append(r.nodes, &node{change: change{Node: name, Role: role, Drain: slices.Contains(r.ReplaceSecrets, name)}})
+				r.nodes = append(r.nodes, &node{Node: name, Role: role, Drain: slices.Contains(r.ReplaceSecrets, name)})
 			}
 			if err == nil {
 				err = r.checkDrainsLeaveANode()

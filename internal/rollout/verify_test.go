@@ -7,7 +7,6 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"rhid/announce/bgp"
 	"rhid/internal/api/control"
 	"rhid/services"
 )
@@ -16,7 +15,7 @@ func healthy() *control.Status {
 	return &control.Status{
 		Node: "a", State: "running", Config: control.ConfigState{Digest: "new"},
 		Cluster:    &control.Cluster{Nodes: []control.Node{{Name: "b", Liveness: alive, Sees: []string{"a"}}}},
-		Neighbours: []control.Neighbour{{NeighbourStatus: bgp.NeighbourStatus{Address: "192.0.2.1"}, Established: true}},
+		Neighbours: []control.Neighbour{{Address: "192.0.2.1", Established: true}},
 		Services: []control.Service{{
 			Name: "atm", Fitness: services.Ready, Verified: control.ServiceVerified,
 			Holders: []control.Holder{{Node: "b", Exported: 1, Of: 1}}, Paths: control.Paths{{State: control.PathReached}},

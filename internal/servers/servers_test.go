@@ -2,6 +2,7 @@ package servers
 
 import (
 	"errors"
+	"maps"
 	"net/netip"
 	"testing"
 
@@ -36,9 +37,7 @@ func TestUnlistedConnections(t *testing.T) {
 	to := netip.MustParseAddrPort
 	ofProxy := map[netip.AddrPort]int{to("10.9.1.1:1"): 3, to("10.9.1.2:1"): 2, to("10.9.1.3:8"): 1}
 	o := outgoing{ofProxy: ofProxy, all: map[netip.AddrPort]int{to("10.8.0.1:22"): 1, to("10.7.0.1:22"): 1}}
-	for remote, count := range ofProxy {
-		o.all[remote] = count
-	}
+	maps.Copy(o.all, ofProxy)
 	o.isPresent = map[string]bool{"10.9.1.1:1": true, "10.9.1.3": true}
 	got := o.unlisted([]string{"10.8.0.0/16"})
 	if diff := cmp.Diff(map[string]int{"10.9.1.2:1": 2, "10.8.0.1:22": 1}, got); diff != "" {

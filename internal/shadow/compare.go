@@ -52,7 +52,7 @@ func (c *Comparison) Update(elections []Election, hosts map[string]Signs, now ti
 	c.services = c.services[:0]
 	for i := range elections {
 		e := &elections[i]
-		s := cmp.Or(previous[e.Service], &service{ShadowService: control.ShadowService{Name: e.Service}})
+		s := cmp.Or(previous[e.Service], &service{Name: e.Service})
 		delete(previous, e.Service)
 		c.services = append(c.services, s)
 		events = append(events, c.advance(s, s.judge(e, hosts), e.Reason, now)...)

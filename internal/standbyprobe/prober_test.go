@@ -57,8 +57,7 @@ func TestNewFailureIsTestedTwice(t *testing.T) {
 			t.Error(diff)
 		}
 		p.Configure(Settings{})
-		<-time.After(time.Hour)
-		synctest.Wait()
+		synctest.Sleep(time.Hour)
 		if host.removals != 1 {
 			t.Errorf("without targets, the rules were removed %d times", host.removals)
 		}

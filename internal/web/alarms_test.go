@@ -18,7 +18,7 @@ func TestEachAlarmComesWithTheAdviceForItsCause(t *testing.T) {
 			for _, name := range services {
 				v.Status.Alarms = append(v.Status.Alarms, control.Alarm{
 					Code: control.AlarmForwarding, What: name + string(cause),
-					AlarmFields: control.AlarmFields{Cause: cause},
+					Cause: cause,
 				})
 			}
 			row := alarm.Lookup(control.AlarmForwarding).For(cause)
@@ -60,7 +60,7 @@ func TestDeadApplicationDoesNotReadAsARoutingFault(t *testing.T) {
 	v := viewOf(control.Service{State: control.StateDown})
 	v.Status.Alarms = []control.Alarm{{
 		Code: control.AlarmNoHolder, What: "atm", Service: "atm",
-		AlarmFields: control.AlarmFields{Cause: alarm.CauseChecksFail},
+		Cause: alarm.CauseChecksFail,
 	}}
 	v.groupAlarms()
 	wantOnPage(t, "en", v, `<b class="badge">The service fails on every node</b>`)

@@ -21,19 +21,19 @@ func withLatency(snap *report.Snapshot) *report.Snapshot {
 		Name: "cut", Answers: zone.Names[0].Answers, Sites: map[string]policy.Health{"bj": {State: policy.Down, OutOfContact: true}},
 	})
 	rtt := func(m latency.Microseconds) latency.PathRecord {
-		return latency.PathRecord{Measurement: latency.Measurement{Min: m, Median: m, Max: m}}
+		return latency.PathRecord{Min: m, Median: m, Max: m}
 	}
 	snap.Model.Config.DNS.Latency.MaxResolvers = 500
 	snap.Latency = &latency.Status{
 		Report: &latency.Report{Counters: latency.Counters{Lost: 7, Error: "bj: no route"}},
 		Table: &latency.Table{Chooser: "lb-1", Paths: []policy.Path{{Site: "bj"}, {Site: "sh"}}, Entries: []latency.Entry{
 			{
-				Target: latency.Target{Address: netip.MustParseAddr("198.51.100.53"), Faster: []policy.PathSet{0b10, 0}},
-				Paths:  []latency.PathRecord{rtt(48_000), rtt(12_500)},
+				Address: netip.MustParseAddr("198.51.100.53"), Faster: []policy.PathSet{0b10, 0},
+				Paths: []latency.PathRecord{rtt(48_000), rtt(12_500)},
 			},
 			{
-				Target: latency.Target{Address: netip.MustParseAddr("2001:db8::53")},
-				Paths:  []latency.PathRecord{{Measurement: latency.Measurement{Silent: true}}, {}},
+				Address: netip.MustParseAddr("2001:db8::53"),
+				Paths:   []latency.PathRecord{{Silent: true}, {}},
 			},
 		}},
 	}

@@ -14,9 +14,9 @@ func faultTime() time.Time { return time.Unix(1e9, 0) }
 
 // alarmOn returns an alarm about a node, or about its part in a service.
 func alarmOn(node, service, code string, cause alarm.Cause) control.Alarm {
-	a := control.Alarm{Code: code, What: node, Service: service, Since: faultTime()}
-	a.Cause = cause
-	a.AffectedNode = node
+	a := control.Alarm{Code: code, What: node, Service: service, Since: faultTime(),
+		Cause:        cause,
+		AffectedNode: node}
 	if service != "" {
 		a.What = service + "@" + node
 	}
@@ -91,8 +91,8 @@ func TestFaultOfManyServicesIsOneEntry(t *testing.T) {
 	for i := range 40 {
 		name := fmt.Sprintf("s%02d", i)
 		v.addMoved(name, "lb-1", fmt.Sprint("lb-", 2+i%3), time.Second)
-		onBackups := control.Alarm{Code: control.AlarmDegraded, What: name, Service: name, Node: "lb-1", Since: faultTime()}
-		onBackups.Cause = alarm.CauseOnBackups
+		onBackups := control.Alarm{Code: control.AlarmDegraded, What: name, Service: name, Node: "lb-1", Since: faultTime(),
+			Cause: alarm.CauseOnBackups}
 		v.Status.Alarms = append(v.Status.Alarms, onBackups, deadServer("lb-1", name))
 	}
 	wantHeadline(t, v, "40 servers are down; 40 services have moved to lb-2, lb-3, lb-4", "40 台后端服务器故障；40 个服务 已切换到 lb-2, lb-3, lb-4")

@@ -68,7 +68,7 @@ func TestOutdatedReportIsNotShown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &server{src: &others{}, others: map[string]*peerQuery{}}
 		reportOfB := func(liveness string) host {
-			return s.hosts(t.Context(), host{Node: "a"}, []column{{Node: control.Node{Name: "b", Liveness: liveness}}})[0]
+			return s.hosts(t.Context(), host{Node: "a"}, []column{{Name: "b", Liveness: liveness}})[0]
 		}
 		first := reportOfB("alive")
 		<-time.After(time.Hour)

@@ -81,7 +81,7 @@ services:
 			r.Exported = status.Export{Places: 1, Of: 2}
 			route.Differs = since
 			state.Services[svc.Name] = cluster.ServiceState{
-				State: services.State{Announcing: true, Share: 30}, Places: 1, Of: 2, Handover: cluster.HandoverAwaitingProof,
+				Announcing: true, Share: 30, Places: 1, Of: 2, Handover: cluster.HandoverAwaitingProof,
 				Paths: []cluster.Path{{VIP: svc.Conf.VIPs[0], Nodes: []string{"lb-1"}}},
 				Clients: []cluster.ClientEvidence{
 					{VIP: svc.Conf.VIPs[0], Port: 443, Verdict: cluster.ClientsServed, Seconds: 2, Attempts: 14, Completed: 13},
@@ -104,8 +104,8 @@ services:
 	s.Pace.Withdraws.Add(15 * time.Millisecond)
 	s.View = &cluster.View{
 		Nodes: []cluster.NodeView{
-			{Node: cluster.Node{Name: "lb-1", Site: "bj"}, Liveness: cluster.Alive, State: state},
-			{Node: cluster.Node{Name: "lb-2", Site: "bj"}, Liveness: cluster.Dead, Since: since, RTT: 250 * time.Microsecond},
+			{Name: "lb-1", Site: "bj", Liveness: cluster.Alive, State: state},
+			{Name: "lb-2", Site: "bj", Liveness: cluster.Dead, Since: since, RTT: 250 * time.Microsecond},
 		},
 		Intents:  []cluster.Intent{{Kind: "drain", Subject: "node:lb-2", Set: since}},
 		Problems: []cluster.Problem{{Code: cluster.ProblemWrongKey}},
@@ -232,8 +232,8 @@ func TestOutageExportsItsAdviceOnce(t *testing.T) {
 	snap := busy(t, 1)
 	snap.Alarms = []control.Alarm{
 		{Code: control.AlarmUnreachable, What: "s0", Service: "s0"},
-		{Code: control.AlarmClientsFailing, What: "s0@lb-1", Service: "s0", AlarmFields: control.AlarmFields{Cause: "every-firewall"}},
-		{Code: control.AlarmClientsFailing, What: "s0@lb-2", Service: "s0", AlarmFields: control.AlarmFields{Cause: "every-firewall"}},
+		{Code: control.AlarmClientsFailing, What: "s0@lb-1", Service: "s0", Cause: "every-firewall"},
+		{Code: control.AlarmClientsFailing, What: "s0@lb-2", Service: "s0", Cause: "every-firewall"},
 	}
 	_, text := scrape(t, staticSource{snap: snap})
 	series := regexp.MustCompile(`(?m)^rhid_outage_advice_info.*`).FindAllString(text, -1)

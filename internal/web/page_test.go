@@ -37,7 +37,7 @@ func (*hostile) Snapshot(context.Context) (*report.Snapshot, error) {
 	s.Services = []report.Service{{Model: svc,
 		Plan: services.Decision{Reason: why, Candidates: []services.Candidate{{Node: evil, Reason: why, Remedy: evil}}}}}
 	s.View = &cluster.View{
-		Nodes:   []cluster.NodeView{{Node: cluster.Node{Name: evil, Site: evil}, Liveness: evil}},
+		Nodes:   []cluster.NodeView{{Name: evil, Site: evil, Liveness: evil}},
 		Intents: []cluster.Intent{{Kind: evil, Subject: evil, Arg: evil, Who: evil, Why: evil, Node: evil}},
 	}
 	s.Alarms = []control.Alarm{{Code: evil, What: evil, Detail: evil}, {Code: control.AlarmNoHolder, What: evil}}
@@ -79,7 +79,7 @@ func TestPageEscapesUntrustedText(t *testing.T) {
 func TestTimeline(t *testing.T) {
 	now := time.Now()
 	ago := func(d time.Duration) time.Time { return now.Add(-d) }
-	v := &view{Now: now, Hosts: []column{{Node: control.Node{Name: "a1"}}, {Node: control.Node{Name: "a2"}}}, Services: make([]row, 2)}
+	v := &view{Now: now, Hosts: []column{{Name: "a1"}, {Name: "a2"}}, Services: make([]row, 2)}
 	v.Services[0].Service.Name = "atm"
 	v.Services[1].Service.Name = "new"
 	v.timeline([]control.Held{

@@ -21,7 +21,7 @@ func everyAlarm() (all []control.Alarm) {
 			for _, node := range []string{"lb-1", "lb-2"} {
 				all = append(all, control.Alarm{
 					Code: row.Code, What: "s0@" + node + string(variant.Cause), Service: "s0", Detail: row.English.Meaning,
-					AlarmFields: control.AlarmFields{Cause: variant.Cause, AffectedNode: node, Router: "tor"},
+					Cause: variant.Cause, AffectedNode: node, Router: "tor",
 				})
 			}
 		}

@@ -48,13 +48,13 @@ services:
 		state := &cluster.State{Services: map[string]cluster.ServiceState{}}
 		for i := range s.Services {
 			isActive := place == 0
-			state.Services[s.Services[i].Model.Name] = cluster.ServiceState{State: services.State{Announcing: isActive}}
+			state.Services[s.Services[i].Model.Name] = cluster.ServiceState{Announcing: isActive}
 			s.Services[i].Plan.Candidates = append(s.Services[i].Plan.Candidates, services.Candidate{
 				Node: n.Name, Site: n.Site, Place: place, Alive: true, Fitness: services.Ready, Chosen: isActive, Holds: isActive,
 			})
 		}
 		s.View.Nodes = append(s.View.Nodes, cluster.NodeView{
-			Node: cluster.Node{Name: n.Name, Site: n.Site}, Liveness: cluster.Alive, State: state,
+			Name: n.Name, Site: n.Site, Liveness: cluster.Alive, State: state,
 		})
 	}
 	return s

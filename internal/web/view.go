@@ -222,7 +222,7 @@ func (r row) Names() []string {
 func (v *view) columns(nodes []control.Node) {
 	for _, n := range nodes {
 		if !slices.ContainsFunc(v.Sites, func(c column) bool { return c.Site == n.Site }) {
-			v.Sites = append(v.Sites, column{Node: control.Node{Site: n.Site, Description: n.SiteDescription}})
+			v.Sites = append(v.Sites, column{Site: n.Site, Description: n.SiteDescription})
 		}
 		if n.Liveness == "alive" {
 			v.Alive++

@@ -55,7 +55,7 @@ func askBIRD(c *conn, channel string) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	out := answer{has: map[netip.Prefix]bool{}, adjacencies: adjacencies{withdrawsOnly: true}}
+	out := answer{has: map[netip.Prefix]bool{}, withdrawsOnly: true}
 	for _, name := range ospfProtocols(withChannel(list, channel)) {
 		var replies [4][]string
 		for i, question := range [...]string{"state ", "neighbors ", "lsadb self ", ""} {

@@ -47,7 +47,7 @@ func TestStoppedProcesses(t *testing.T) {
 }
 
 func TestExitIsNoticedBetweenPolls(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		ours, theirs := net.Pipe()
 		go new(daemon).serve(theirs)
 		r := New(Settings{From: []string{FRR}, Interval: time.Minute}, slog.New(slog.DiscardHandler))
@@ -89,7 +89,7 @@ func TestBIRDCountsOnlyExternalWithdrawals(t *testing.T) {
 }
 
 func TestStubAreaFromTheStart(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r, answer := startReadback(t, &daemon{adjacencies: strings.Replace(neighbours(0), `"optionsCounter":2`, `"optionsCounter":0`, 1)})
 		if a, alone := answer(), r.Alone(); !a.Stub || len(alone) != 1 || alone[0].Reason != StubArea || alone[0].Since.IsZero() {
 			t.Errorf("%+v, %+v", a, alone)

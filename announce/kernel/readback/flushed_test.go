@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net/netip"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
@@ -75,7 +76,7 @@ func TestTimerRestarts(t *testing.T) {
 		{"no flushed LSA of its own", 1, []time.Duration{0}, nil},
 		{"no request", maxAge, nil, nil},
 	} {
-		bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			var got []time.Duration
 			began := time.Now()
 			r := New(Settings{From: []string{FRR}, Interval: time.Minute}, slog.New(slog.DiscardHandler))

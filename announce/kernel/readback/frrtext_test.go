@@ -5,6 +5,7 @@ import (
 	"net"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -92,7 +93,7 @@ func TestFRRWithoutJSON(t *testing.T) {
 		{"ospf6d", askOspf6d, []string{"fd00:255::10/128", "fd00:255::11/128"}, adjacencies{full: 1, unacked: 2}, 2},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			bubble(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				c, unknown := dialReplies(t, replies)
 				for range 2 {
 					got, err := tt.ask(c)

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
@@ -79,7 +80,7 @@ func FuzzInspection(f *testing.F) {
 }
 
 func TestNoAdjacencyFromTheStart(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		d := &daemon{adjacencies: strings.Replace(neighbours(0), "Full", "2-Way", 1)}
 		r, answer := startReadback(t, d)
 		if a, alone := answer(), r.Alone(); a.Full != 0 || len(alone) != 0 {
@@ -101,7 +102,7 @@ func TestNoAdjacencyFromTheStart(t *testing.T) {
 }
 
 func TestUnlinkedAdjacencyIsAFaultAfterItsSetupTime(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var linked atomic.Bool
 		var inspections atomic.Int32
 		r, answer := startReadback(t, &daemon{inspect: func(in *Instance, _ *conn) error {

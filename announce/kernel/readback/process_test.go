@@ -9,7 +9,6 @@ import (
 	"log/slog"
 	"net"
 	"net/netip"
-	"runtime"
 	"strings"
 	"sync"
 	"testing"
@@ -104,20 +103,10 @@ func (d *daemon) countQueries(during time.Duration) int {
 	d.mu.Lock()
 	before := d.question
 	d.mu.Unlock()
-	<-time.After(during)
-	synctest.Wait()
+	synctest.Sleep(during)
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.question - before
-}
-
-// bubble is synctest.Test on one processor. With -race and several processors, Go 1.26 shares one race detector
-// context among a bubble's timers and occasionally crashes with SIGSEGV (golang/go#78156). The detector uses
-// happens-before order, so one processor finds the same races.
-func bubble(t *testing.T, f func(t *testing.T)) {
-	t.Helper()
-	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
-	synctest.Test(t, f)
 }
 
 // startReadback runs a Readback of one daemon in virtual time.
@@ -160,7 +149,7 @@ func heard(r *Readback) bool {
 }
 
 func TestPollsFastWhileChangeIsPending(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		d := &daemon{}
 		r, answer := startReadback(t, d)
 		if a := answer(); a.Has || a.Asked.IsZero() || a.Fault != "" {
@@ -194,7 +183,7 @@ func TestPollsFastWhileChangeIsPending(t *testing.T) {
 }
 
 func TestUnresponsiveDaemon(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		d := &daemon{has: true}
 		r, answer := startReadback(t, d)
 		answer()
@@ -234,7 +223,7 @@ func TestUnresponsiveDaemon(t *testing.T) {
 
 // Acknowledgements are tracked while a route is announced and withdrawn, and neighbours come and go.
 func TestAcknowledged(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		d := &daemon{}
 		r, answer := startReadback(t, d)
 		answer()
@@ -294,7 +283,7 @@ func TestRetransmissionListNeverDrains(t *testing.T) {
 		{"it acknowledges something", 2, Presumed},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			bubble(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				d := &daemon{adjacencies: neighbours(2)}
 				r, answer := startReadback(t, d)
 				answer()
@@ -325,7 +314,7 @@ func TestRetransmissionListNeverDrains(t *testing.T) {
 }
 
 func TestDaemonNotListening(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		d := &daemon{refuses: &net.OpError{Op: "dial", Err: errors.New("connection refused")}}
 		r, answer := startReadback(t, d)
 		a := answer()
@@ -343,7 +332,7 @@ func TestDaemonNotListening(t *testing.T) {
 
 // Queries occupy at most a tenth of a slow daemon's time.
 func TestSlowDaemon(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const delay = 400 * time.Millisecond
 		d := &daemon{delay: delay}
 		startReadback(t, d)
@@ -355,7 +344,7 @@ func TestSlowDaemon(t *testing.T) {
 }
 
 func TestOneSlowAnswerDoesNotHideAnAcknowledgement(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const delay = 400 * time.Millisecond
 		d := &daemon{}
 		r, answer := startReadback(t, d)

@@ -19,7 +19,7 @@ func samples() []*Message {
 	return []*Message{
 		{Kind: Records, From: "n1", Records: []record.Record{
 			{Stamp: st, Body: []byte{0, '{', '}'}},
-			{Stamp: record.Stamp{Key: record.Intent.Of("drain/node:x"), Ver: record.Version{Hi: 9, Origin: "n2"}},
+			{Key: record.Intent.Of("drain/node:x"), Ver: record.Version{Hi: 9, Origin: "n2"},
 				Body: []byte{1}, TTL: record.TTL{Bounded: true, Left: 90 * time.Second, Estimated: true}},
 		}},
 		{Kind: Digest, From: "n2", Nonce: 1 << 63, Clock: time.UnixMilli(-5), Stamps: []record.Stamp{st, st}},

@@ -25,13 +25,13 @@ func newSet(self string) *Set {
 	return s
 }
 
-func drain(subject string) *Body { return &Body{Intent: Intent{Kind: "drain", Subject: subject}} }
+func drain(subject string) *Body { return &Body{Kind: "drain", Subject: subject} }
 
 func TestIntentsAreBounded(t *testing.T) {
 	s := newSet("n0")
 	for i := range maxIntents {
 		b := drain("node:" + strconv.Itoa(i))
-		s.Spread(record.Record{Stamp: record.Stamp{Key: Key(b.Kind, b.Subject)}}, b, "n0", time.Now())
+		s.Spread(record.Record{Key: Key(b.Kind, b.Subject)}, b, "n0", time.Now())
 	}
 	if err := s.Add(drain("one too many"), 0); !errors.Is(err, ErrFull) {
 		t.Errorf("one too many: %v", err)

@@ -121,7 +121,7 @@ func (i *storedIntent) entry(downtime time.Duration) (record.Entry, error) {
 	if i.Clock > maxLamport || i.Node == "" || len(i.Node) > wire.MaxName {
 		return record.Entry{}, fmt.Errorf("clock %d of node %.40q", i.Clock, i.Node)
 	}
-	r := record.Record{Stamp: record.Stamp{Key: record.Intent.Of(i.Name)}, Body: i.recordBody()}
+	r := record.Record{Key: record.Intent.Of(i.Name), Body: i.recordBody()}
 	r.Ver = record.Version{Hi: i.Clock, Lo: i.Again, Origin: i.Node}
 	if i.Left != nil {
 		left := time.Duration(min(max(0, *i.Left), record.MaxTTL.Milliseconds())) * time.Millisecond

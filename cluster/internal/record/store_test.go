@@ -19,8 +19,8 @@ func randomRecords(pick func(n int) int, n int) []Record {
 			origin = fmt.Sprint("n", pick(3))
 		}
 		list[i] = Record{
-			Stamp: Stamp{Key: k, Ver: Version{Hi: uint64(pick(3)), Lo: uint64(pick(3)), Origin: origin}},
-			Body:  []byte{byte(pick(3))},
+			Key: k, Ver: Version{Hi: uint64(pick(3)), Lo: uint64(pick(3)), Origin: origin},
+			Body: []byte{byte(pick(3))},
 		}
 	}
 	return list

@@ -107,8 +107,8 @@ func TestAdviceBlamesSharedFaultOnlyAtSamePort(t *testing.T) {
 		"another port has failed": {[]int{443}, "at different ports"},
 	} {
 		alarms := []Alarm{
-			{Code: AlarmClientsFailing, What: "web@b", Service: "web", AlarmFields: AlarmFields{AffectedNode: "b", Ports: []int{8583}}},
-			{Code: AlarmSteppedDown, What: "web@a", Service: "web", AlarmFields: AlarmFields{AffectedNode: "a", Ports: c.earlier}},
+			{Code: AlarmClientsFailing, What: "web@b", Service: "web", AffectedNode: "b", Ports: []int{8583}},
+			{Code: AlarmSteppedDown, What: "web@a", Service: "web", AffectedNode: "a", Ports: c.earlier},
 		}
 		LinkAlarms(alarms, "b")
 		if got := GroupAlarms(alarms, "b")[0].FullAdvice(); !strings.Contains(got, c.want) {

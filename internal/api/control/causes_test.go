@@ -45,7 +45,7 @@ func TestLeadingAlarms(t *testing.T) {
 		var alarms []Alarm
 		for _, text := range c.alarms {
 			f := strings.Split(text, "|")
-			alarms = append(alarms, Alarm{Code: f[0], What: f[1], Node: f[2], AlarmFields: AlarmFields{InvolvedNodes: strings.Fields(f[3])}})
+			alarms = append(alarms, Alarm{Code: f[0], What: f[1], Node: f[2], InvolvedNodes: strings.Fields(f[3])})
 			if strings.HasPrefix(f[1], "web") || strings.Contains(f[1], "/") {
 				alarms[len(alarms)-1].Service = "web"
 			}

@@ -88,7 +88,7 @@ func bufferBody(h http.Handler, src control.Source, log *slog.Logger) http.Handl
 		if err != nil {
 			code := http.StatusBadRequest
 			why := "the body cannot be read: " + err.Error()
-			if long := new(http.MaxBytesError); errors.As(err, &long) {
+			if _, ok := errors.AsType[*http.MaxBytesError](err); ok {
 				code = http.StatusRequestEntityTooLarge
 				why = fmt.Sprintf("the body is longer than %d bytes", limit)
 			} else if errors.Is(err, os.ErrDeadlineExceeded) {

@@ -88,8 +88,7 @@ func (s schemas) of(t reflect.Type) object {
 }
 
 func (s schemas) fields(t reflect.Type, into object) {
-	for i := range t.NumField() {
-		f := t.Field(i)
+	for f := range t.Fields() {
 		tag, tagged := f.Tag.Lookup("json")
 		name, _, _ := strings.Cut(tag, ",")
 		switch {

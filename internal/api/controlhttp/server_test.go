@@ -93,7 +93,7 @@ func (s *source) Checks(_ context.Context, of, node string) ([]control.CheckStat
 	if node == "lb-9" {
 		return nil, fmt.Errorf("%w: lb-9 is dead", control.ErrAway)
 	}
-	return []control.CheckState{{Status: checks.Status{ID: of, State: checks.Abstains}}}, nil
+	return []control.CheckState{{ID: of, State: checks.Abstains}}, nil
 }
 
 func (s *source) TestCheck(_ context.Context, name string) ([]control.CheckTest, error) {

@@ -23,7 +23,7 @@ func stateRecord(onset int, node, found string) Record {
 }
 
 func nodeRecord(at int, node, kind, subject, what string) Record {
-	return Record{Event: control.Event{Time: second(at), Node: node, Kind: kind, Subject: subject, What: what}}
+	return Record{Time: second(at), Node: node, Kind: kind, Subject: subject, What: what}
 }
 
 func probesLost(from, to int, node string) []Record {
@@ -157,7 +157,7 @@ func TestAvailabilityListsServicesWithoutRouteRecords(t *testing.T) {
 	dead := nodeRecord(52, "b", "node", "a", "dead")
 	dead.LastGood = second(50)
 	dead.Detail = "stopped responding"
-	old := Record{Event: control.Event{Time: second(30), Node: "b", Kind: "service", Service: "old", What: control.StandbyFailed}}
+	old := Record{Time: second(30), Node: "b", Kind: "service", Service: "old", What: control.StandbyFailed}
 	dir := writeRecords(t, []Record{
 		nodeRecord(10, "a", "neighbour", "r1", "up"), repeated, route, stateRecord(20, "b", control.FoundServed), old, dead,
 		posRecord(53, "b", "route", "announced"),

@@ -20,8 +20,8 @@ func TestAvailability(t *testing.T) {
 		return r
 	}
 	route := func(at int, node, what string) Record { return posRecord(at, node, "route", what) }
-	dead := Record{Event: control.Event{Time: second(12), Node: "b", Kind: "node", Subject: "a", What: "dead", LastGood: second(10)}}
-	alive := Record{Event: control.Event{Time: second(14), Node: "b", Kind: "node", Subject: "a", What: "alive"}}
+	dead := Record{Time: second(12), Node: "b", Kind: "node", Subject: "a", What: "dead", LastGood: second(10)}
+	alive := Record{Time: second(14), Node: "b", Kind: "node", Subject: "a", What: "alive"}
 	lost := event(12, "b", control.ProbesLost, "", 10)
 	since := func(onset int, r Record) Record {
 		r.Onset = second(onset)
@@ -93,7 +93,7 @@ func TestAvailability(t *testing.T) {
 
 // A distant router may drop a route a second after the successor has announced it, and restore it a second later.
 func TestServedTimeBeforeABriefLossIsNotDown(t *testing.T) {
-	dead := Record{Event: control.Event{Time: second(11), Node: "b", Kind: "node", Subject: "a", What: "dead", LastGood: second(10)}}
+	dead := Record{Time: second(11), Node: "b", Kind: "node", Subject: "a", What: "dead", LastGood: second(10)}
 	answered := posRecord(15, "b", "service", control.ProbesAnswered)
 	answered.LastGood = second(14)
 	a := AvailabilityOf([]Record{

@@ -18,7 +18,7 @@ func TestFailureOfANodeRunsFromItsLastGoodSign(t *testing.T) {
 		r.LastGood = second(5)
 		return r
 	}
-	dead := Record{Event: control.Event{Time: second(10), Node: "b", Kind: "node", Subject: "a", What: "dead", LastGood: second(5)}}
+	dead := Record{Time: second(10), Node: "b", Kind: "node", Subject: "a", What: "dead", LastGood: second(5)}
 	takeover := func(at int) Record { return posRecord(at, "b", "route", "announced") }
 	withdrawn := posRecord(12, "a", "route", "withdrawn")
 	noRouter := func(at int) Record {

@@ -214,7 +214,7 @@ func TestCopyingResumesAfterRestart(t *testing.T) {
 	dir := t.TempDir()
 	j := Open(dir, "b", plenty, quiet())
 	for id := range uint64(last) {
-		j.Copy("a", []Record{{ID: id + 1, Event: control.Event{Time: time.Now(), Node: "a", Kind: "service"}}})
+		j.Copy("a", []Record{{ID: id + 1, Time: time.Now(), Node: "a", Kind: "service"}})
 	}
 	if err := j.Close(t.Context()); err != nil {
 		t.Fatal(err)
@@ -234,7 +234,7 @@ func TestLateReadStoresNoRecordTwice(t *testing.T) {
 		dir := t.TempDir()
 		var records []Record
 		for id := range uint64(3) {
-			records = append(records, Record{ID: id + 1, Event: control.Event{Time: time.Now(), Node: "a", Kind: "service"}})
+			records = append(records, Record{ID: id + 1, Time: time.Now(), Node: "a", Kind: "service"})
 		}
 		closeJournal := func(j *Journal) {
 			if err := j.Close(t.Context()); err != nil {
@@ -307,7 +307,7 @@ func TestCopies(t *testing.T) {
 	if got := count(); got != 4 {
 		t.Errorf("%d copies of 4 after a restart", got)
 	}
-	b.Copy("a", []Record{{ID: 1 << 62, Event: control.Event{Node: "c", Kind: "service"}}}) // a forges a record of c
+	b.Copy("a", []Record{{ID: 1 << 62, Node: "c", Kind: "service"}}) // a forges a record of c
 	if len(b.After(0, Size)) != 1 || slices.ContainsFunc(b.Recent(), func(r Record) bool { return r.Node == "c" }) {
 		t.Errorf("a node speaks for another: %+v", b.Recent())
 	}
@@ -322,7 +322,7 @@ func TestHolders(t *testing.T) {
 	night := time.Date(2026, 3, 1, 2, 0, 0, 0, time.UTC)
 	at := func(s int) time.Time { return night.Add(time.Duration(s) * time.Second) }
 	event := func(s int, node, kind, subject, what string, rank int) Record {
-		r := Record{Event: control.Event{Time: at(s), Node: node, Kind: kind, Subject: subject, What: what, Rank: rank}}
+		r := Record{Time: at(s), Node: node, Kind: kind, Subject: subject, What: what, Rank: rank}
 		if kind == "service" || kind == "route" {
 			r.Service = "pos"
 		}

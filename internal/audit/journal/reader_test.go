@@ -22,7 +22,7 @@ func must(t *testing.T, err error) {
 func second(n int) time.Time { return time.Unix(1_700_000_000+int64(n), 0).UTC() }
 
 func posRecord(at int, node, kind, what string) Record {
-	return Record{Event: control.Event{Time: second(at), Node: node, Kind: kind, Subject: "pos", Service: "pos", What: what}}
+	return Record{Time: second(at), Node: node, Kind: kind, Subject: "pos", Service: "pos", What: what}
 }
 
 // writeOverlappingFiles writes a route of atm that stays, then many moves of pos. The records

@@ -73,8 +73,7 @@ func TestRejectedEventBlocksNoOther(t *testing.T) {
 		}
 		n.addEvents("1", "2", "bad", "3", "bad", "4")
 		go n.Run(t.Context())
-		<-time.After(time.Minute)
-		synctest.Wait()
+		synctest.Sleep(time.Minute)
 		if diff := cmp.Diff([]string{"1", "2", "3", "4"}, got); diff != "" {
 			t.Error(diff)
 		}

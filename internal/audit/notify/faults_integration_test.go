@@ -134,7 +134,7 @@ func TestSnmptrapdAcceptsNodesWhoseClocksDiffer(t *testing.T) {
 	r.has("got", "2 days, 2:0") // sysUpTime
 
 	behind := newNotifier(conf)
-	behind.Journal.Copy("b1", []journal.Record{{ID: 1, Event: control.Event{Time: future, Node: "b1", Kind: "notice"}}})
+	behind.Journal.Copy("b1", []journal.Record{{ID: 1, Time: future, Node: "b1", Kind: "notice"}})
 	deliver(behind, "clock behind")
 
 	conf.SNMP.EnginePerNode = true

@@ -48,7 +48,7 @@ func (n *Notifier) deliverTransitions(ctx context.Context) {
 		a := &n.queue[0]
 		state := vrrpState(&a.event)
 		err := n.runCommand(ctx, a, "INSTANCE", a.Service, state, strconv.Itoa(100-a.event.Rank))
-		if errors.As(err, new(rejectedError)) {
+		if _, ok := errors.AsType[rejectedError](err); ok {
 			n.health.recordLoss(fmt.Sprintf("%s %s: %v", a.Service, state, err))
 			err = nil
 		}

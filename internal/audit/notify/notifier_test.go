@@ -74,8 +74,7 @@ func copies(all ...*peer) {
 			to.Journal.Copy(from.Self, from.Journal.After(copied, math.MaxInt))
 		}
 	}
-	<-time.After(10 * time.Second)
-	synctest.Wait()
+	synctest.Sleep(10 * time.Second)
 }
 
 // The elected sender dies while an alarm is firing. The receiver gets the alarm once, and its resolution from the next sender.
@@ -180,7 +179,7 @@ func TestFilters(t *testing.T) {
 		{"another site", config.Notify{Sites: []string{"sh"}}, alarm("a", control.AlarmOverloaded, ""), false},
 		{"of no single host", config.Notify{Sites: []string{"sh"}}, alarm("a", control.AlarmNoHolder, ""), true},
 	} {
-		n := &Notifier{conf: &tt.conf, Settings: Settings{Sites: map[string]string{"a": "bj"}}}
+		n := &Notifier{conf: &tt.conf, Sites: map[string]string{"a": "bj"}}
 		if tt.conf.Severity == "" {
 			tt.conf.Severity = "info"
 		}

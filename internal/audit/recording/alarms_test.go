@@ -29,7 +29,7 @@ func TestAlarmIsJournalledAgainWhenItsCauseChanges(t *testing.T) {
 			if len(causes) > 0 {
 				s.Alarms = []control.Alarm{{
 					Code: control.AlarmClientsFailing, What: "atm@a", Since: began,
-					AlarmFields: control.AlarmFields{Cause: causes[0]},
+					Cause: causes[0],
 				}}
 				causes = causes[1:]
 			}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"runtime"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -158,7 +157,6 @@ func TestStateRecorderSleepsAtRest(t *testing.T) {
 }
 
 func TestStallDoesNotPauseTheRecorder(t *testing.T) {
-	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // golang/go#78156
 	synctest.Test(t, func(t *testing.T) {
 		const stall = 5 * time.Second
 		r, c := newTestRecorder()

@@ -176,7 +176,7 @@ func (d *Decoder) setDefault(parent *Node, v reflect.Value, info FieldInfo) {
 		return
 	}
 	list := &Node{Kind: List, Place: parent.Place}
-	for _, part := range strings.Split(info.Default, ",") {
+	for part := range strings.SplitSeq(info.Default, ",") {
 		list.Items = append(list.Items, scalar(strings.TrimSpace(part)))
 	}
 	d.value(list, v, info)

@@ -70,7 +70,7 @@ func TestSlowSubscriberSkipsToTheLatest(t *testing.T) {
 
 func TestClientMapIsSentOnlyWhenChanged(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		locations, err := clients.New([]clients.Entry{{Prefix: netip.MustParsePrefix("10.0.0.0/8"), Location: clients.Location{ISP: "a"}}})
+		locations, err := clients.New([]clients.Entry{{Prefix: netip.MustParsePrefix("10.0.0.0/8"), ISP: "a"}})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -72,7 +72,7 @@ func selectResolvers(entries []Entry, reports []*Report, s *Settings) []Entry {
 	}
 	for key, r := range busiest {
 		if !incumbent[key] {
-			kept = append(kept, Entry{Target: Target{Address: r.Address}, Queries: queries[key], Paths: make([]PathRecord, len(s.Paths))})
+			kept = append(kept, Entry{Address: r.Address, Queries: queries[key], Paths: make([]PathRecord, len(s.Paths))})
 		}
 	}
 	// A newcomer needs twice the queries, or two similar networks would take turns in a full table.

@@ -120,7 +120,7 @@ func TestOnlyAChangeWakesTheOtherNodes(t *testing.T) {
 
 func TestReportOfTheDNSProcessIsNotTrusted(t *testing.T) {
 	s := defaults(bj)
-	table := &Table{Entries: []Entry{{Target: Target{Address: resolver}}, {Target: Target{Address: next}}}}
+	table := &Table{Entries: []Entry{{Address: resolver}, {Address: next}}}
 	s.MaxResolvers = 5
 	s.Deny = prefixes("10.0.0.0/8")
 	results := map[netip.Addr]Measurement{resolver: steady(20), next: between(30, 20), nthNetwork(0): steady(1)}

@@ -37,7 +37,7 @@ func TestProbeCountsOnlyAMatchingReply(t *testing.T) {
 			t.Errorf("probe from %s:\n%v", from, query)
 		}
 		refusal := func(id uint16) *dns.Msg {
-			return &dns.Msg{MsgHdr: dns.MsgHdr{Id: id, Response: true, Rcode: dns.RcodeRefused}}
+			return &dns.Msg{Id: id, Response: true, Rcode: dns.RcodeRefused}
 		}
 		replies := []*dns.Msg{query, refusal(query.Id + 1)}
 		wantErr := ErrNoReply

@@ -147,12 +147,11 @@ func TestSpoofedSourcesCauseNoProbe(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var probed sync.Map
 		plan := latencyPlan()
-		plan.Settings.Sources = []latency.Source{{Path: policy.Path{Site: "bj"}}}
+		plan.Settings.Sources = []latency.Source{{Site: "bj"}}
 		r := newMeasuringResponder(t, feed.Settings{}, plan, func(target netip.Addr) { probed.Store(target, true) })
 		coordinator := latency.NewCoordinator("a", nil)
 		nextSecond := func() {
-			<-time.After(time.Second)
-			synctest.Wait()
+			synctest.Sleep(time.Second)
 			r.server.Confirm()
 			coordinator.Exchange(t.Context(), &plan.Settings, nil, r.server.LatencyReport(), r.server.ApplyLatency)
 		}

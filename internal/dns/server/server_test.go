@@ -53,9 +53,9 @@ func testSnapshot(listen ...string) feed.Snapshot {
 			}, {Zone: "large.sub.g.test", Nameservers: []policy.Nameserver{large}}},
 		},
 		Clients: must(clients.New([]clients.Entry{
-			{Prefix: netip.MustParsePrefix("127.0.0.0/8"), Location: clients.Location{Region: "north"}},
-			{Prefix: netip.MustParsePrefix("10.2.0.0/16"), Location: clients.Location{Region: "south"}},
-			{Prefix: netip.MustParsePrefix("fd00:2::/32"), Location: clients.Location{Region: "south"}},
+			{Prefix: netip.MustParsePrefix("127.0.0.0/8"), Region: "north"},
+			{Prefix: netip.MustParsePrefix("10.2.0.0/16"), Region: "south"},
+			{Prefix: netip.MustParsePrefix("fd00:2::/32"), Region: "south"},
 		})),
 	}
 	for _, address := range listen {

@@ -60,7 +60,7 @@ func TestDrilledSiteOutranksSilentOne(t *testing.T) {
 	cfg, in := allWell(t)
 	in = services.Simulate(in, services.Failure{Kind: "site", Name: "a"})
 	for code, want := range map[services.Code]bool{services.CodeCheckDown: true, services.CodeDrill: false} {
-		in.Views["b1"].Services["web"] = services.State{Fitness: services.Out, Reason: services.Reason{Code: code}}
+		in.Views["b1"].Services["web"] = services.State{Fitness: services.Out, Code: code}
 		if name := Plan(cfg, in, nil).Zones[0].Names[0]; name.Sites["a"].OutOfContact != want || (name.Active == "b") == want {
 			t.Errorf("%s: %+v", code, name)
 		}
@@ -95,7 +95,7 @@ func TestForecastNamesStrandedFamilies(t *testing.T) {
 }
 
 func TestStartingSiteOutranksFailedOne(t *testing.T) {
-	down := services.State{Fitness: services.Out, Reason: services.Reason{Code: services.CodeCheckDown}}
+	down := services.State{Fitness: services.Out, Code: services.CodeCheckDown}
 	for want, a2 := range map[string]services.State{"a": {}, "": down} {
 		cfg, in := allWell(t)
 		in.Views["a1"].Services["web"] = services.State{}
@@ -114,7 +114,7 @@ func TestSiteHealthHasItsCausesInFields(t *testing.T) {
 		services.CodeDrained:   {DrainedServices: []string{"web"}},
 	} {
 		cfg, in := allWell(t)
-		in.Views["b1"].Services["web"] = services.State{Fitness: services.Out, Reason: services.Reason{Code: code}}
+		in.Views["b1"].Services["web"] = services.State{Fitness: services.Out, Code: code}
 		site := Plan(cfg, in, nil).Zones[0].Names[0].Sites["b"]
 		if diff := cmp.Diff(want, policy.Health{OnlyDrilled: site.OnlyDrilled, DrainedServices: site.DrainedServices}); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", code, diff)

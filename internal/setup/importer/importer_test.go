@@ -22,17 +22,16 @@ import (
 var update = flag.Bool("update", false, "rewrite the expected output in testdata")
 
 func pair() Options {
-	return Options{Setup: starter.Setup{
+	return Options{
 		Nodes: []starter.Node{
 			{Name: "lb-1", Address: netip.MustParseAddr("10.1.0.11")}, {Name: "lb-2", Address: netip.MustParseAddr("10.1.0.12")},
 		},
 		Routers: []netip.Addr{netip.MustParseAddr("10.1.0.1")}, RouterASN: 65000, ASN: 65010, Vendor: "frr",
-		Ports: []uint16{443},
-	}}
+		Ports: []uint16{443}}
 }
 
 func nodesOnly() Options {
-	return Options{Setup: starter.Setup{Nodes: pair().Nodes, Ports: pair().Ports, Vendor: "frr"}}
+	return Options{Nodes: pair().Nodes, Ports: pair().Ports, Vendor: "frr"}
 }
 
 func writeFile(t testing.TB, name, text string) {

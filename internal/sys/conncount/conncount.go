@@ -134,7 +134,7 @@ func readKernel() Counts {
 			counts.add(s.Local.Addr(), 1, s.State == sockets.Established)
 		}
 	})
-	if errors.As(err, new(sockets.MissingModuleError)) {
+	if _, ok := errors.AsType[sockets.MissingModuleError](err); ok {
 		err = fmt.Errorf("%w: load it", err)
 	}
 	counts.noteError("TCP connections", err)

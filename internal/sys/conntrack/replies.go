@@ -160,7 +160,7 @@ func (t tuple) encodeRenewal(entry *netlink.AttributeEncoder) {
 
 func (t tuple) encodeEntry(entry *netlink.AttributeEncoder) {
 	t.encodeRenewal(entry)
-	reply := tuple{Flow: Flow{From: t.To, To: t.From}, protocol: t.protocol}
+	reply := tuple{From: t.To, To: t.From, protocol: t.protocol}
 	reply.encode(entry, attrTupleReply)
 	if t.protocol != unix.IPPROTO_TCP {
 		return

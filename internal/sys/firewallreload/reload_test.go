@@ -32,8 +32,7 @@ func TestReloadDetector(t *testing.T) {
 			{"it is over", false, time.Minute, false},
 		} {
 			closed.Store(step.closed)
-			<-time.After(step.after)
-			synctest.Wait()
+			synctest.Sleep(step.after)
 			if got := d.Reloading(); got != step.reloading {
 				t.Errorf("%s: reloading is %v", step.what, got)
 			}

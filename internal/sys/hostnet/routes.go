@@ -56,7 +56,7 @@ func searchRoutes(filter routeFilter, visit func(route) bool) error {
 	}
 	for _, family := range []uint8{unix.AF_INET, unix.AF_INET6} {
 		request := nl.NewNetlinkRequest(unix.RTM_GETROUTE, unix.NLM_F_DUMP)
-		request.AddData(&nl.RtMsg{RtMsg: unix.RtMsg{Family: family, Protocol: uint8(filter.protocol)}})
+		request.AddData(&nl.RtMsg{Family: family, Protocol: uint8(filter.protocol)})
 		request.AddData(nl.NewRtAttr(unix.RTA_TABLE, nl.Uint32Attr(uint32(filter.table))))
 		err := kerneltable.Dump(unix.NETLINK_ROUTE, visitMessage, request)
 		lacksTableOrFamily := errors.Is(err, unix.ENOENT) || errors.Is(err, unix.EAFNOSUPPORT) || errors.Is(err, unix.EOPNOTSUPP)

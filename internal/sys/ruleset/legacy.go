@@ -47,7 +47,7 @@ func LegacyTables() (tables []LegacyTable) {
 			names = slices.DeleteFunc([]string{"raw", "mangle", "nat", "filter", "security"}, isMissing)
 		}
 		for _, name := range names {
-			tables = append(tables, LegacyTable{Table: nftables.Table{Name: name, Family: family}, Presumed: presumed})
+			tables = append(tables, LegacyTable{Name: name, Family: family, Presumed: presumed})
 		}
 	}
 	return tables

@@ -43,7 +43,7 @@ func (n Name) Find() (Device, error) {
 		return Device{}, nil
 	}
 	link, err := netlink.LinkByName(string(n))
-	if errors.As(err, new(netlink.LinkNotFoundError)) {
+	if _, ok := errors.AsType[netlink.LinkNotFoundError](err); ok {
 		return Device{}, fmt.Errorf("this host has no VRF %s (ip vrf show): create it before rhid starts, or correct vrf", n)
 	}
 	if err != nil {

@@ -267,7 +267,7 @@ func execRollout(t *testing.T, cli string, c rolloutCase, source string, login f
 		}
 	})
 	output, err := cmd.CombinedOutput()
-	if !errors.As(err, new(*exec.ExitError)) {
+	if _, ok := errors.AsType[*exec.ExitError](err); !ok {
 		check(t, err)
 	}
 	t.Logf("rollout %q:\n%s", c.name, output)

@@ -60,7 +60,7 @@ func (r birdRoute) bgp() (BGPPath, error) {
 		Present: true, Best: r.best, Origin: strings.ToLower(r.attrs["BGP.origin"]),
 		MED: uint32(r.number("BGP.med")), LocalPref: uint32(r.number("BGP.local_pref")),
 	}
-	for _, f := range strings.Fields(r.attrs["BGP.as_path"]) {
+	for f := range strings.FieldsSeq(r.attrs["BGP.as_path"]) {
 		as, err := strconv.ParseUint(f, 10, 32)
 		if err != nil {
 			return BGPPath{}, fmt.Errorf("AS path %q: %w", r.attrs["BGP.as_path"], err)

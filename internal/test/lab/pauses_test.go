@@ -2,7 +2,6 @@ package lab
 
 import (
 	"fmt"
-	"runtime"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -19,7 +18,7 @@ func (v *verdict) Errorf(f string, a ...any) { v.failed = append(v.failed, fmt.S
 
 func TestMeasureNeverRetries(t *testing.T) {
 	for _, misses := range [][]string{nil, {"too slow"}} {
-		bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			v := &verdict{TB: t}
 			runs := 0
 			Measure(v, func() []string { runs++; return misses })
@@ -47,13 +46,4 @@ func TestPausesWithin(t *testing.T) {
 	if p.Longest() != 300*time.Millisecond {
 		t.Errorf("the longest pause is %v, want 300ms", p.Longest())
 	}
-}
-
-// bubble is synctest.Test on one processor. With -race and several processors, Go 1.26 shares one race detector
-// context among a bubble's timers and occasionally crashes with SIGSEGV (golang/go#78156). The detector uses
-// happens-before order, so one processor finds the same races.
-func bubble(t *testing.T, f func(t *testing.T)) {
-	t.Helper()
-	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
-	synctest.Test(t, f)
 }

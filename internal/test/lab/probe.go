@@ -81,9 +81,7 @@ func (n *Node) probe(addr string, every time.Duration, request string, maxInFlig
 		n.lab.tb.Fatalf("%s: probing %q: %v", n.Name, addr, err)
 	}
 	p := &Prober{node: n, addr: ap, request: request, maxInFlight: maxInFlight, stop: make(chan struct{})}
-	p.running.Add(1)
-	go func() {
-		defer p.running.Done()
+	p.running.Go(func() {
 		tick := time.NewTicker(every)
 		defer tick.Stop()
 		for {
@@ -100,7 +98,7 @@ func (n *Node) probe(addr string, every time.Duration, request string, maxInFlig
 				return
 			}
 		}
-	}()
+	})
 	return p
 }
 

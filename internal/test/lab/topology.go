@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -114,12 +115,8 @@ func merge(d, n NodeSpec) NodeSpec {
 
 func joinMaps[V any](a, b map[string]V) map[string]V {
 	m := make(map[string]V, len(a)+len(b))
-	for k, v := range a {
-		m[k] = v
-	}
-	for k, v := range b {
-		m[k] = v
-	}
+	maps.Copy(m, a)
+	maps.Copy(m, b)
 	return m
 }
 
@@ -218,7 +215,7 @@ func parseBind(dir, s string) (bind, error) {
 		b.source = filepath.Join(dir, b.source)
 	}
 	if len(parts) == 3 {
-		for _, o := range strings.Split(parts[2], ",") {
+		for o := range strings.SplitSeq(parts[2], ",") {
 			if o != "ro" && o != "rw" {
 				return bind{}, fmt.Errorf("bind %q: unknown option %q", s, o)
 			}

@@ -45,13 +45,13 @@ func listTests(dir string, patterns ...string) (tests []*test, err error) {
 	if err := compile(dir, patterns); err != nil {
 		return nil, err
 	}
-	for _, pkg := range strings.Fields(dirs) {
+	for pkg := range strings.FieldsSeq(dirs) {
 		binary := filepath.Join(dir, filepath.Base(pkg)+".test")
 		names, err := output(pkg, binary, "-test.list", "^(Test|Fuzz)")
 		if err != nil {
 			return nil, err
 		}
-		for _, name := range strings.Fields(names) {
+		for name := range strings.FieldsSeq(names) {
 			tests = append(tests, &test{binary: binary, dir: pkg, name: name})
 		}
 	}

@@ -181,9 +181,9 @@ func (s *crash) unwantedRemoved() {
 		n.KillAll("haproxy")
 	}
 	text := s.unleased()
-	from := strings.Index(text, "  - name: atm")
+	before, _, _ := strings.Cut(text, "  - name: atm")
 	to := strings.Index(text, "  - name: counter")
-	s.configure(text[:from] + text[to:] + "    vip: {linger: 500ms}\n")
+	s.configure(before + text[to:] + "    vip: {linger: 500ms}\n")
 	s.forget()
 	began := time.Now()
 	s.rhid = s.lb.StartRhid(siteConfig)

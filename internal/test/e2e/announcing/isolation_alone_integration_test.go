@@ -385,7 +385,7 @@ func descendants(pid int) int {
 		if err != nil {
 			continue // the thread has exited
 		}
-		for _, f := range strings.Fields(string(text)) {
+		for f := range strings.FieldsSeq(string(text)) {
 			if child, err := strconv.Atoi(f); err == nil {
 				n += 1 + descendants(child)
 			}

@@ -89,9 +89,9 @@ func (s *routerText) birdBGP() {
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	from := strings.Index(own, "protocol bgp rhid4")
+	before, _, _ := strings.Cut(own, "protocol bgp rhid4")
 	to := strings.Index(own, "protocol bgp branch4")
-	s.bird(s.torBird, own[:from]+own[to:]+s.print("--for", "bird", "--router", "tor-bird,tor-bird-6", "--secrets"))
+	s.bird(s.torBird, before+own[to:]+s.print("--for", "bird", "--router", "tor-bird,tor-bird-6", "--secrets"))
 }
 
 // bird loads a configuration into a running BIRD.
@@ -120,8 +120,8 @@ func (s *routerText) birdOSPF() {
 		s.t.Fatal(err)
 	}
 	router := s.print("--for", "bird", "--via", "kernel", "--side", "router", "--router-interface", "eth1")
-	from := strings.Index(own, "protocol ospf")
-	s.bird(s.coreBird, own[:from]+strings.ReplaceAll(router, `interface "eth1"`, `interface "eth1", "eth2"`))
+	before, _, _ := strings.Cut(own, "protocol ospf")
+	s.bird(s.coreBird, before+strings.ReplaceAll(router, `interface "eth1"`, `interface "eth1", "eth2"`))
 }
 
 // nothingElse checks that lb1's OSPF daemons export the VIPs and no other kernel routes.

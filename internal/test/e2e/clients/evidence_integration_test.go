@@ -107,8 +107,7 @@ func (p *pair) wantRepaired(service string) {
 func (p *pair) command(n *lab.Node, command string) (output string, exitStatus int) {
 	p.t.Helper()
 	output, err := n.Run("sh", "-c", "exec rhid "+command+" 2>&1")
-	var exit *exec.ExitError
-	if errors.As(err, &exit) {
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
 		return output, exit.ExitCode()
 	}
 	if err != nil {

@@ -25,7 +25,7 @@ func (d *deployment) runAcceptance() {
 	}()
 	d.Read(before)
 	for _, name := range []string{"tor-bj", "tor-bj2", "tor-sh", "tor-sh2", "client-bj", "client-sh"} {
-		for _, file := range strings.Fields(d.Must(name, "ls *.txt")) {
+		for file := range strings.FieldsSeq(d.Must(name, "ls *.txt")) {
 			desk.WriteInHome("acceptance/"+file, d.Must(name, "cat "+file), 0o644)
 		}
 	}

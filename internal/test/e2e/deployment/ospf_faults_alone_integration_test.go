@@ -35,7 +35,7 @@ func TestOSPFClusterMeetsFaults(t *testing.T) {
 	deb := testfile.Only(t, filepath.Join(hostlab.BuildPackages(t, "package"), "*.deb"))
 	for _, variant := range []faultVariant{
 		{name: "BIRD", daemon: "bird"},
-		{name: "FRR with dead 40", daemon: "frr", WANSettings: hostlab.WANSettings{SlowTimers: true}},
+		{name: "FRR with dead 40", daemon: "frr", SlowTimers: true},
 	} {
 		t.Run(variant.name, func(t *testing.T) {
 			t.Parallel()

@@ -15,11 +15,11 @@ import (
 func TestOSPFBesideBGP(t *testing.T) {
 	deb := testfile.Only(t, filepath.Join(hostlab.BuildPackages(t, "package"), "*.deb"))
 	variants := []faultVariant{
-		{name: "BGP", WANSettings: hostlab.WANSettings{BGP: true}},
+		{name: "BGP", BGP: true},
 		{name: "FRR", daemon: "frr"},
 		{name: "BIRD", daemon: "bird"},
-		{name: "FRR with dead 40", daemon: "frr", WANSettings: hostlab.WANSettings{SlowTimers: true}},
-		{name: "BIRD with dead 40", daemon: "bird", WANSettings: hostlab.WANSettings{SlowTimers: true}},
+		{name: "FRR with dead 40", daemon: "frr", SlowTimers: true},
+		{name: "BIRD with dead 40", daemon: "bird", SlowTimers: true},
 	}
 	results := make([]outages, len(variants))
 	t.Cleanup(func() {

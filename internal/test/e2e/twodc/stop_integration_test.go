@@ -134,7 +134,7 @@ func testWeights(d *dc) {
 		}
 		return fmt.Sprintf("it has %v", weights)
 	})
-	for _, line := range strings.Split(core.Must("vtysh", "-c", "show bgp ipv4 unicast "+serviceOf("atm").vip), "\n") {
+	for line := range strings.SplitSeq(core.Must("vtysh", "-c", "show bgp ipv4 unicast "+serviceOf("atm").vip), "\n") {
 		if strings.Contains(line, "LB:") {
 			d.t.Logf("core-a: %s", strings.TrimSpace(line))
 		}

@@ -287,7 +287,7 @@ func peak(t *testing.T, pid int) float64 {
 		t.Fatal(err)
 	}
 	var kb float64
-	for _, l := range strings.Split(string(b), "\n") {
+	for l := range strings.SplitSeq(string(b), "\n") {
 		if rest, ok := strings.CutPrefix(l, "VmHWM:"); ok {
 			if _, err := fmt.Sscan(rest, &kb); err != nil {
 				t.Fatal(err)
