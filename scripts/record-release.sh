@@ -15,7 +15,7 @@ package=$(find ./internal -type d -name compat)
 # The network namespace keeps out the host's addresses, which can raise alarms.
 TMPDIR=/tmp "${GO:-go}" test -count=1 -exec "$PWD/scripts/in-namespace.sh" "$package" "$@" \
 	-args -record "$commit" -binary "$binary" -source "$source"
-# A push needs hosts with systemd, nftables and HAProxy, so a lab records its files.
+# Labs record the other files: a push needs hosts with systemd, nftables and HAProxy, and address probes need a network.
 "${GO:-go}" tool -modfile=tools/nfpm/go.mod -n nfpm >/dev/null
-"${GO:-go}" test -tags integration -count=1 -exec "$PWD/scripts/in-namespace.sh" -run '^TestStoredPushes$' \
-	./internal/test/e2e/proxy "$@" -args -record "$commit"
+"${GO:-go}" test -tags integration -count=1 -p 1 -exec "$PWD/scripts/in-namespace.sh" -run '^TestStored(Pushes|Addresses)$' \
+	./internal/test/e2e/proxy ./internal/test/e2e/gslb "$@" -args -record "$commit"

@@ -1,7 +1,7 @@
 package main
 
 // release is the version of this source tree. The Makefile reads this line.
-const release = "0.11.0"
+const release = "0.12.0"
 
 // Set by the linker; see the Makefile.
 //

@@ -202,7 +202,7 @@ func (s fileSet) warnings() (all []string) {
 		}
 		if match := awaitsAnswer.FindSubmatch(f.Content); match != nil && observesClients.Match(f.Content) {
 			all = append(all, fmt.Sprintf("%s has both \"observe\" and \"option %s\", with which HAProxy 2.6 takes slow but healthy servers out; "+
-				"see \"Remove observe from HAProxy's files\" in /usr/share/doc/rhid/docs/how-to/upgrading.md", f.Path, match[1]))
+				"see \"Remove observe from HAProxy's files\" in /usr/share/doc/rhid/CHANGELOG.md", f.Path, match[1]))
 		}
 	}
 	return all

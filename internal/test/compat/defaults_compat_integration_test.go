@@ -14,7 +14,7 @@ import (
 	"rhid/internal/test/labcluster"
 )
 
-// This file tests the upgrade of files that leave out the keys whose defaults have changed since the latest release.
+// This file tests the upgrade of files that rely on the defaults.
 
 const (
 	pairConfigFile = "/etc/rhid/rhid.yaml"
@@ -70,11 +70,6 @@ func TestUpgradeWithOnlyTheFacts(t *testing.T) {
 	p.restartWith(lb2, released)
 	p.killProxy(lb1, lb2)
 	p.restartWith(lb1, released)
-	for _, host := range p.Hosts {
-		if tables := host.Must("nft", "list", "tables"); strings.Contains(tables, "rhid") {
-			t.Errorf("after the rollback, %s has %s", host.Name, tables)
-		}
-	}
 }
 
 // startReleasedPair returns the pair once lb-1 serves, and the path of the release's program on the hosts.
@@ -168,40 +163,6 @@ func (p *upgradedPair) killProxy(active, standby *lab.Node) {
 	p.t.Logf("the proxy of %s (%s) is killed: clients fail for %v", active.Name, p.Status(active).Version, failed.Round(time.Millisecond))
 	if servers = slices.Compact(servers); !slices.Equal(servers, []string{active.Name, standby.Name}) {
 		p.t.Errorf("clients were served by %v, want one move from %s to %s", servers, active.Name, standby.Name)
-	}
-}
-
-// TestDryRunListsNewDefaults has nodes whose package is upgraded, and whose daemons are still those of the release.
-func TestDryRunListsNewDefaults(t *testing.T) {
-	f := newFleet(t, lab.BuildRelease(t, lab.LatestRelease))
-	f.runInParallel()
-	for _, h := range f.hosts {
-		f.systemctl(h, "start rhid")
-	}
-	f.awaitRest()
-	f.installed = binary(t)
-	dryRun := func(config string) string {
-		source := t.TempDir()
-		writeFile(t, source+"/rhid.yaml", config)
-		dry := rolloutCase{name: "upgrade", flags: "--restart --dry-run"}
-		printed, exitCode := execRollout(t, binary(t), dry, source, func(node string, ssh invocation) {
-			new(recorder).connect(t, node, ssh, f.startAgent(f.host(node)))
-		})
-		if exitCode != 0 {
-			t.Errorf("the dry run exits %d", exitCode)
-		}
-		return printed
-	}
-
-	printed := dryRun(f.config)
-	for _, want := range []string{"NEW DEFAULTS", "services.atm.all_down: withdraw -> keep", "confirm_removals: false -> true"} {
-		if strings.Count(printed, want) != 1 {
-			t.Errorf("the dry run does not say %q once", want)
-		}
-	}
-	printed = dryRun(f.config + "confirm_removals: false\n")
-	if strings.Contains(printed, "confirm_removals") || !strings.Contains(printed, "all_down") {
-		t.Error("a key that keeps its old value must be neither a new default nor a removal, and the others must still be listed")
 	}
 }
 

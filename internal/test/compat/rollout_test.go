@@ -68,9 +68,6 @@ func (f *fleet) replayRequests(dir string) {
 			continue
 		}
 		agent := agents[e.Node]
-		if change, ok := e.Request["change"].(map[string]any); ok && filepath.Base(dir) == "remove" {
-			change["confirmed"] = true // The release's CLI adds this for daemons that report confirm_removals, as these do by default.
-		}
 		request := f.localiseRequest(h, dir, e.Request)
 		var lost []string
 		poll(func() bool {
@@ -231,9 +228,6 @@ var variableField = regexp.MustCompile(`^\.(salt|last_ns)$|\.record\[\d+\]\.(tim
 func requestFacts(request map[string]any) facts {
 	f := facts{}
 	walkScalars("", request, true, func(path string, value any) {
-		if strings.HasPrefix(path, ".secrets[") { // 0.10.0 sends this list for agents of 0.4.0, and its own agent does not need it.
-			return
-		}
 		if request["op"] == "preview" && path == ".text" { // the layout of a resolved configuration may change
 			value = value != ""
 		}

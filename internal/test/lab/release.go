@@ -8,9 +8,9 @@ import (
 	"testing"
 )
 
-// LatestRelease is the commit of version 0.10.0, the only release that this tree must run side by side with.
+// LatestRelease is the commit of version 0.11.0, the only release that this tree must run side by side with.
 // scripts/build-release.sh reads this line.
-const LatestRelease = "1704f40b"
+const LatestRelease = "6b181b16"
 
 // BuildRelease builds rhid from a commit in git history and returns the path of the
 // binary, which is cached under bin/. Pass it as Options.Rhid to run it on every node.

@@ -19,7 +19,7 @@ const spareHost = "lb-bj-3"
 
 // TestWeek runs the production page and the routine jobs as printed, and then the faults that an operator meets. Clients at two
 // branches run throughout. The BGP cluster begins with the latest release and that release's page, and is upgraded.
-// That page has root work on a node. All else is done from a jump host, while root cannot log in, and no node can log in to another.
+// Root follows that page on a node. All else is done from a jump host, while root cannot log in, and no node can log in to another.
 //
 // Each step is a subtest, so -run 'TestWeek/BGP/(upgrade|node)' runs the setup and those steps alone.
 // With BGP, the other steps need those that match "upgrade".
@@ -53,7 +53,7 @@ func TestWeek(t *testing.T) {
 // setupStepsOfRelease returns the setup from a release's production page.
 func (d *deployment) setupStepsOfRelease(commit string) string {
 	page := hostlab.Output(d.T, "git", "show", commit+":"+productionPage)
-	setup, _ := d.cut(d.selectVariant(page), "## 6. Verify")
+	setup, _ := d.cut(d.forDesk(d.selectVariant(page)), "## 6. Verify")
 	return setup
 }
 

@@ -104,7 +104,6 @@ func startDeployments(t *testing.T, protocol banklab.Protocol, variants [2]varia
 }
 
 // adaptFile shortens the hold-down and turns damping off in rhid.yaml, so that the faults can be repeated.
-// It also writes out the keys that the latest release's `rhid init` wrote, because that release would otherwise do less work.
 func adaptFile(t *testing.T, dir string) {
 	t.Helper()
 	path := filepath.Join(dir, "rhid.yaml")
@@ -112,11 +111,7 @@ func adaptFile(t *testing.T, dir string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	edited := strings.NewReplacer(
-		"    order:", "    failback: {delay: 2s}\n    damping: {penalty: 0}\n    order:",
-		"cluster: {", "cluster: {standby_probes: true, ",
-		"{type: haproxy,", "{type: haproxy, watch_servers: true, watch_maxconn: true, watch_exit: true,",
-	).Replace(string(text))
+	edited := strings.ReplaceAll(string(text), "    order:", "    failback: {delay: 2s}\n    damping: {penalty: 0}\n    order:")
 	if err := os.WriteFile(path, []byte(edited), 0o600); err != nil {
 		t.Fatal(err)
 	}
