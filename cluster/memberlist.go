@@ -70,7 +70,7 @@ func (h *delegate) NodeMeta(int) []byte {
 	defer h.c.mu.Unlock()
 	meta := identity.Meta{
 		Low: h.c.s.protocolMin, High: h.c.s.protocolMax,
-		Incarnation: h.c.replicator.Incarnation, Features: message.FeaturesForLastRelease,
+		Incarnation: h.c.replicator.Incarnation,
 	}
 	return h.c.ids.SignMeta(h.c.s.Self, meta)
 }

@@ -71,7 +71,7 @@ type State struct {
 	// With one election in each site, it lasts through the hold-down that follows.
 	OnBackups bool `json:"on_backups,omitempty"`
 
-	// LacksProxy and OffersProxy are set only while the node is Out. A node of release 0.10.0 sets neither, so the last route neither
+	// LacksProxy and OffersProxy are set only while the node is Out. A node without a router sets neither, so the last route neither
 	// leaves such a node for lack of a proxy, nor goes to it.
 	LacksProxy  bool `json:"lacks_proxy,omitempty"`  // its proxy has exited, or no longer answers
 	OffersProxy bool `json:"offers_proxy,omitempty"` // its proxy runs, and only its health checks keep it from announcing

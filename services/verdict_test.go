@@ -32,7 +32,7 @@ func TestLastResort(t *testing.T) {
 	}
 }
 
-// A node that says neither p nor n has no router, or runs release 0.10.0.
+// A node that says neither p nor n has no router.
 func TestLastRouteGoesToAProxyThatRuns(t *testing.T) {
 	const announces, holds, withdraws = "[] announce kept-down", "[] hold kept-down", "[] withdraw pool-down"
 	for _, tt := range []rule{
@@ -46,7 +46,7 @@ func TestLastRouteGoesToAProxyThatRuns(t *testing.T) {
 		{"a node that offers nothing is passed over", "a1=d+$n a2=d b1=dp", "b1", with(keep), announces},
 		{"so is a drained one", "a1=d+$n a2=dp b1=dp", "b1", with(keep, withOverrides("drain a2")), announces},
 		{"so is a dead one", "a1=d+$n a2=dp! b1=dp", "b1", with(keep), announces},
-		{"it does not leave the last release", "a1=d+$ a2=dp", "a2", with(keep), withdraws},
+		{"it does not leave a node that says neither", "a1=d+$ a2=dp", "a2", with(keep), withdraws},
 		{"nor go there", "a1=d+$n a2=d", "a1", with(keep), announces},
 		{"a site without a proxy leaves it to another", "a1=d+$n a2=dn b1=d+$p", "a1", with(keep, perSite), withdraws},
 		{"but prefers its own", "a1=d+$n a2=dp b1=d+$p", "a1", with(keep, perSite), holds},

@@ -225,7 +225,7 @@ type Outlook struct {
 
 	Names []NameEffect `json:"names,omitempty"` // filled in by callers that steer DNS names
 
-	// Network is nil unless a service with a VIP moves, and in the answers of daemons before 0.10.0.
+	// Network is nil unless a service with a VIP moves.
 	Network *NetworkOutages `json:"network,omitempty"`
 }
 

@@ -14,7 +14,6 @@ type Meta struct {
 	Key         string // the node's public key
 	signature   string // covers the preceding bytes, whose count is in signed
 	signed      int
-	Features    uint8 // optional, after the signature; see message.FeaturesForLastRelease
 }
 
 const metaMagic = 'R'
@@ -35,9 +34,6 @@ func ParseMeta(b []byte) (Meta, bool) {
 	m.fields(w)
 	m.signed = len(b) - len(w.Buf)
 	wire.String(w, &m.signature, ed25519.SignatureSize)
-	if len(w.Buf) > 0 {
-		wire.Byte(w, &m.Features)
-	}
 	if w.Err != nil || magic != metaMagic || m.Low > m.High {
 		return Meta{}, false
 	}
@@ -49,9 +45,5 @@ func (id *Keys) SignMeta(self string, m Meta) []byte {
 	m.Key = id.Public()
 	w := wire.Codec{Buf: []byte{metaMagic}}
 	m.fields(&w)
-	w.Buf = wire.AppendString(w.Buf, id.Sign(DomainMeta, []byte(self), w.Buf))
-	if m.Features != 0 {
-		wire.Byte(&w, &m.Features)
-	}
-	return w.Buf
+	return wire.AppendString(w.Buf, id.Sign(DomainMeta, []byte(self), w.Buf))
 }

@@ -1,7 +1,6 @@
 package identity
 
 import (
-	"bytes"
 	"slices"
 	"testing"
 
@@ -20,11 +19,8 @@ func TestMeta(t *testing.T) {
 	signed.Key = id.Public()
 	signed.signed = len(full) - 65
 	signed.signature = string(full[len(full)-64:])
-	withFeatures := signed
-	withFeatures.Features = 6
-	longest := id.SignMeta("n1", withFeatures)
-	if len(longest) > 113 || !bytes.HasPrefix(longest, full) { // The signature does not cover the features.
-		t.Errorf("%d bytes: %x", len(longest), longest)
+	if len(full) > 112 {
+		t.Errorf("%d bytes: %x", len(full), full)
 	}
 	for _, tt := range []struct {
 		name string
@@ -34,8 +30,7 @@ func TestMeta(t *testing.T) {
 	}{
 		{"without a key", plain, unsigned, true},
 		{"signed", full, signed, true},
-		{"with features", longest, withFeatures, true},
-		{"with more behind it", append(slices.Clone(longest), 1, 2), withFeatures, true},
+		{"with more behind it", append(slices.Clone(full), 1, 2), signed, true},
 		{"with half a key", full[:30], Meta{}, false},
 		{"cut", full[:8], Meta{}, false},
 		{"of something else", []byte("X123456"), Meta{}, false},

@@ -27,7 +27,7 @@ type Kind uint8
 const (
 	Records   Kind = 1  // records
 	Digest    Kind = 2  // all stamps of the sender, its clock, and the nonce of the hello it answers
-	Hello     Kind = 3  // nonce, the sum of all stamps, features; asks for a digest
+	Hello     Kind = 3  // nonce, the sum of all stamps; asks for a digest
 	Want      Kind = 4  // asks for the records of the stamps; for deltas, for all after the stamp
 	Notice    Kind = 5  // stamps of new records; the receiver fetches those that it lacks
 	KeyChange Kind = 6  // nonce, op, key, the receiver's incarnation; acknowledged by Answer
@@ -59,11 +59,6 @@ func IsFragmentOrReceipt(b []byte) bool {
 	return len(b) > 2 && (Kind(b[2]) == Fragment || Kind(b[2]) == Receipt)
 }
 
-// FeaturesForLastRelease are the bits by which release 0.10.0 learns that a peer reads deltas (1) and fragments (2), and lists its
-// features in its metadata (4). This version sends them in its hellos and its metadata, and tests none.
-// Delete them together with cluster.CapabilitiesForLastRelease.
-const FeaturesForLastRelease = 1 | 2 | 4
-
 // flagRepeated marks a fragment that is sent again. The receiver answers each with a receipt.
 const flagRepeated = 1
 
@@ -73,7 +68,6 @@ type Message struct {
 	From              string
 	Nonce             uint64
 	Sum               uint64
-	Features          uint8 // of a hello; see FeaturesForLastRelease
 	Clock             time.Time
 	Stamps            []record.Stamp
 	Records           []record.Record
@@ -163,9 +157,6 @@ func (m *Message) fields(w *wire.Codec) {
 	case Hello:
 		w.Uvarint(&m.Nonce)
 		w.Uvarint(&m.Sum)
-		if m.Features != 0 || (w.Decoding && len(w.Buf) > 0) { // optional, so that the next release can leave it out
-			wire.Byte(w, &m.Features)
-		}
 	case Same:
 		w.Uvarint(&m.Nonce)
 		w.Time(&m.Clock)

@@ -23,7 +23,7 @@ func samples() []*Message {
 				Body: []byte{1}, TTL: record.TTL{Bounded: true, Left: 90 * time.Second, Estimated: true}},
 		}},
 		{Kind: Digest, From: "n2", Nonce: 1 << 63, Clock: time.UnixMilli(-5), Stamps: []record.Stamp{st, st}},
-		{Kind: Hello, From: "n3", Nonce: 5, Sum: 1<<64 - 1, Features: FeaturesForLastRelease},
+		{Kind: Hello, From: "n3", Nonce: 5, Sum: 1<<64 - 1},
 		{Kind: Same, From: "n3", Nonce: 5, Clock: time.UnixMilli(1)},
 		{Kind: Want, From: "n3", Stamps: []record.Stamp{st}},
 		{Kind: Notice, From: "n3", Stamps: []record.Stamp{st}},
@@ -55,11 +55,6 @@ func TestMessages(t *testing.T) {
 		// A trailing field from a later version is ignored.
 		if got, err = Decode(append(b, 1, 2, 3), 1, 1); err != nil || !cmp.Equal(m, got, messageOptions) {
 			t.Errorf("kind %d with more behind it: %v", m.Kind, err)
-		}
-		m.Features = 0
-		b = m.Encode(1)
-		if got, err = Decode(b, 1, 1); err != nil || !cmp.Equal(m, got, messageOptions) {
-			t.Errorf("kind %d without optional fields: %v", m.Kind, err)
 		}
 		for i := range b {
 			if _, err := Decode(b[:i], 1, 1); err == nil {

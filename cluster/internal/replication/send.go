@@ -61,7 +61,7 @@ func (x *Replicator) dequeue(p *Peer, now time.Time) *message.Message {
 }
 
 func (x *Replicator) hello() *message.Message {
-	return &message.Message{Kind: message.Hello, Nonce: x.Sync.nonce, Sum: x.Store.Sum(), Features: message.FeaturesForLastRelease}
+	return &message.Message{Kind: message.Hello, Nonce: x.Sync.nonce, Sum: x.Store.Sum()}
 }
 
 // batch dequeues records into one message, up to batchBytes unless a single record is larger.

@@ -100,7 +100,6 @@ func (c *Coordinator) Exchange(ctx context.Context, s *Settings, peers []string,
 		previous = status.Table
 	}
 	own = own.sanitised(s, previous)
-	own.AnswersAliases = true
 	table, following := c.follow(ctx, peers, previous)
 	if following {
 		table = table.conformed(s)
@@ -110,7 +109,6 @@ func (c *Coordinator) Exchange(ctx context.Context, s *Settings, peers []string,
 		table = Choose(table, append(reports, own), s)
 		table.Chooser = c.self
 	}
-	table.AllAnswerAliases = true
 	if table.Version == 0 {
 		return // the chooser has not answered yet, and the DNS process may have choices from before a restart
 	}

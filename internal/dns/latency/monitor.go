@@ -85,7 +85,6 @@ func (m *Monitor) Report() *Report {
 	report := m.prober.report(m.plan.Load().Plan)
 	report.Resolvers = busiestFirst(*m.tracker.proven.Load())
 	report.Counters.Challenges = m.tracker.challenges.Load()
-	report.AnswersAliases = true
 	return report
 }
 

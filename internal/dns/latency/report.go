@@ -21,9 +21,6 @@ type Report struct {
 	Resolvers []Resolver    `json:"resolvers"` // busiest first
 	Paths     []PathResults `json:"paths"`
 	Counters  Counters      `json:"counters"`
-
-	// AnswersAliases is always true. Release 0.10.0 sends no challenges without it; delete it with cluster.CapabilitiesForLastRelease.
-	AnswersAliases bool `json:"answers_aliases,omitempty"`
 }
 
 // Resolver is a proven address, with the recent queries of its network.

@@ -13,8 +13,6 @@ type Table struct {
 	Chooser string        `json:"chooser"`
 	Paths   []policy.Path `json:"paths"`
 	Entries []Entry       `json:"entries"` // busiest first
-
-	AllAnswerAliases bool `json:"all_answer_aliases,omitempty"` // see Report.AnswersAliases
 }
 
 // Entry is one resolver network.

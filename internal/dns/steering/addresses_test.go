@@ -55,7 +55,7 @@ func TestReportsOnAnAddressAreCombined(t *testing.T) {
 		"nobody probes":                {nil, policy.AddressUnverified, "a b"},
 		"one of two guessed ports":     {Reports{"b1": up}, policy.AddressUp, "a b"},
 		"its own site does not count":  {Reports{"a1": up}, policy.AddressUnverified, "a b"},
-		"the other site runs 0.10.0":   {Reports{"b1": down, "c1": {}}, policy.AddressDown, "b"},
+		"a third site has no result":   {Reports{"b1": down, "c1": {}}, policy.AddressDown, "b"},
 		"a third site connects":        {Reports{"b1": down, "c1": up}, policy.AddressUp, "a b"},
 		"a site without a way out":     {Reports{"b1": ofA(cluster.AddressNoWayOut)}, policy.AddressUnverified, "a b"},
 		"beside one that has a way":    {Reports{"b1": ofA(cluster.AddressNoWayOut), "c1": down}, policy.AddressDown, "b"},
