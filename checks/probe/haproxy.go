@@ -38,7 +38,7 @@ type haproxyAccess struct {
 
 	// The check reads the statistics page over HTTPS, and trusts the authorities of the system. With a password and a target on
 	// another host, you must write `true` or `false`.
-	TLS *bool `yaml:"tls" since:"0.11"`
+	TLS *bool `yaml:"tls"`
 
 	// The check judges the backend that has this name in HAProxy's configuration.
 	Backend string `yaml:"backend" required:"true"`

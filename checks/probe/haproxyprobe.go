@@ -21,7 +21,7 @@ type haproxyOptions struct {
 	// If the service has several backends, list each with a port of its clients, as in `web:443`, and once more for each further port.
 	// The check then passes while any of them has its servers, so that [a dead backend](../how-to/load-balancers.md#several-backends)
 	// does not take the others' clients down. By default it reads `backend`, and the backends that are named after it and a port.
-	BackendPorts []string `yaml:"backend_ports" since:"0.11"`
+	BackendPorts []string `yaml:"backend_ports"`
 
 	// The check is degraded while a connection or rate limit of HAProxy locks out new clients, so that you learn of a full proxy.
 	// A check without a frontend, or with `invert`, does without this.

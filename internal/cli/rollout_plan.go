@@ -21,7 +21,6 @@ func reviewPlan(cmd *cobra.Command, plan *rollout.Plan, routers routerChanges, f
 		fmt.Fprintln(p)
 	}
 	printRemovals(p, plan.Losses)
-	printNewDefaults(p, plan.NewDefaults)
 	if dry || p.wide() {
 		routers.printAll(p)
 	} else {
@@ -97,14 +96,3 @@ func printRemovals(p page, removals []string) {
 	}
 }
 
-func printNewDefaults(p page, defaults rollout.NewDefaults) {
-	if len(defaults.Changes) == 0 {
-		return
-	}
-	p.say("NEW DEFAULTS apply on %s after a restart with this release; to keep an old value, write it in the file:",
-		prose.List(defaults.Nodes, 5))
-	for _, line := range joinEqualChanges(defaults.Changes) {
-		p.say("  %s", line)
-	}
-	fmt.Fprintln(p)
-}

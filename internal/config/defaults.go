@@ -24,11 +24,6 @@ func ParseResolved(file string, data []byte, readFile func(string) ([]byte, erro
 	return formerDefaults.parse(file, data, "", nil, readFile)
 }
 
-// LoadWithFormerDefaults is like LoadAlone, but gives the file the meaning that it has for 0.10.0.
-func LoadWithFormerDefaults(path, node string) (*Config, error) {
-	return formerDefaults.load(path, node, ReadFile, nil)
-}
-
 // adaptDefaults turns off the defaults that do not suit a configuration, and turns on watch_backlog where it does.
 func adaptDefaults(cfg *Config, doc *strict.Document) {
 	if !cfg.Cluster.PathProbes && !doc.Has(strict.Path{"cluster", "standby_probes"}) {

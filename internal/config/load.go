@@ -24,7 +24,7 @@ var ErrUnreadable = errors.New("reading the configuration")
 // Load reads, completes and validates the configuration for the named node, or for the first node if none
 // has that name. It also checks the password files. The error is of type Errors, or wraps ErrUnreadable.
 func Load(path, node string) (*Config, error) {
-	cfg, err := currentDefaults.load(path, node, ReadFile, ReadFile)
+	cfg, err := load(path, node, ReadFile, ReadFile)
 	if err == nil && cfg.Written.Secrets.Leaks != nil {
 		return nil, cfg.Written.Secrets.Leaks
 	}
@@ -33,15 +33,15 @@ func Load(path, node string) (*Config, error) {
 
 // LoadAlone is like Load, but reads only the file and its includes.
 func LoadAlone(path, node string) (*Config, error) {
-	return currentDefaults.load(path, node, ReadFile, nil)
+	return load(path, node, ReadFile, nil)
 }
 
-func (defaults defaultSet) load(path, node string, readSource, readFile func(string) ([]byte, error)) (*Config, error) {
+func load(path, node string, readSource, readFile func(string) ([]byte, error)) (*Config, error) {
 	data, err := readSource(path)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrUnreadable, err)
 	}
-	return defaults.parse(path, data, node, readSource, readFile)
+	return currentDefaults.parse(path, data, node, readSource, readFile)
 }
 
 // Parse completes and validates a configuration, which cannot include files. file is only used in

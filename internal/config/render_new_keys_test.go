@@ -6,7 +6,7 @@ import "testing"
 func TestNewKeyIsWrittenOnlyIfUsed(t *testing.T) {
 	type section struct {
 		Old int `yaml:"old" default:"3"`
-		New int `yaml:"new" default:"3" since:"0.11"`
+		New int `yaml:"new" default:"3" since:"0.12"`
 	}
 	for value, want := range map[int]string{3: "old: 3\n", 4: "old: 4\nnew: 4\n"} {
 		if got := string(forLoading().render(&section{Old: value, New: value})); got != want {

@@ -18,7 +18,7 @@ func LoadSources(path, node string) (*Config, []Source, error) {
 		}
 		return content, err
 	}
-	cfg, err := currentDefaults.load(path, node, read, nil)
+	cfg, err := load(path, node, read, nil)
 	return cfg, sources, err
 }
 

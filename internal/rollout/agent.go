@@ -136,8 +136,6 @@ func encode(answer reply, failure error) []byte {
 func (a *Agent) handle(ctx context.Context, r request) (answer reply, err error) {
 	switch {
 	case r.Op == opInspect:
-		a.host.TellsOutages = true
-		a.host.TakesPushes = true
 		a.host.TakesPartialPushes = true
 		a.host.Rehearses = true
 		answer.Host = &a.host

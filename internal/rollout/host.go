@@ -50,7 +50,6 @@ func (a *Agent) readHost(ctx context.Context) error {
 	a.disk.daemonDirs = append(a.disk.daemonDirs, cfg.Cluster.StateDir)
 	h.Digest = cfg.Written.Digest
 	h.Text = config.Text(cfg)
-	h.addTextForLastRelease(node)
 	h.Files = filesOf(sources)
 	a.data, err = a.readData(cfg)
 	h.Data = checksums(a.data)

@@ -50,8 +50,6 @@ type Plan struct {
 	Steps    []Step
 	Warnings []string
 
-	NewDefaults NewDefaults
-
 	StillRunning []string // the skipped nodes that run, and so keep their configuration
 
 	Protected bool // a node runs with confirm_removals, so Losses must be confirmed before Run

@@ -118,7 +118,7 @@ func (r *Rollout) askForPreview(n *node, plan *Plan) (reply, error) {
 	if r.lacksOwnBase && n == r.inForce() {
 		q.Compare = r.files
 	}
-	answer, err := n.agent.call(request{Op: opPreview, Text: config.Text(r.planNewDefaults(n, plan)), Plan: q})
+	answer, err := n.agent.call(request{Op: opPreview, Text: config.Text(n.cfg), Plan: q})
 	if err != nil && !mayLackFiles(err, pending) {
 		return answer, err
 	}

@@ -4,6 +4,7 @@
 package rollout
 
 import (
+	"cmp"
 	"io/fs"
 	"net/netip"
 	"time"
@@ -101,7 +102,7 @@ type hostState struct {
 	Text   string          `json:"text,omitempty"`   // the same configuration, resolved into one text
 	Status *control.Status `json:"status,omitempty"` // nil if no daemon runs
 
-	// Text has the former defaults if this field is set; see addTextForLastRelease.
+	// CurrentText comes only from an agent of 0.11.0, whose Text has the defaults of 0.10.0. Delete it in the release after 0.12.0.
 	CurrentText string `json:"current_text,omitempty"`
 
 	Fingerprints map[string]fingerprint `json:"fingerprints,omitzero"` // of the compared files that exist
@@ -110,14 +111,14 @@ type hostState struct {
 
 	IsBusy bool `json:"is_busy,omitempty"` // Another agent has locked the node.
 
-	// These are always true. A command of 0.10.0 asks for outages and sends a push only if they are.
-	TellsOutages bool `json:"tells_outages,omitempty"`
-	TakesPushes  bool `json:"takes_pushes,omitempty"`
-
-	// TakesPartialPushes means that the agent leaves a program alone for which a push has no file.
+	// These are always true, and this version tests neither. Without them, a command of 0.11.0 refuses to push the file of only one
+	// program, and does not have this agent rehearse a firewall. Delete them in the release after 0.12.0.
 	TakesPartialPushes bool `json:"takes_partial_pushes,omitempty"`
-	Rehearses          bool `json:"rehearses,omitempty"` // The agent knows opUplinks and opRehearse, unlike that of 0.10.0.
+	Rehearses          bool `json:"rehearses,omitempty"`
 }
+
+// resolvedText returns the node's configuration as its agent reads it.
+func (h *hostState) resolvedText() string { return cmp.Or(h.CurrentText, h.Text) }
 
 // inForce reports whether the node runs the configuration that is in its files.
 func (h *hostState) inForce() bool { return h.Status != nil && h.Status.Config.Digest == h.Digest }

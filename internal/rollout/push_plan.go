@@ -89,7 +89,7 @@ func (p *Push) connect() error {
 	return nil
 }
 
-// inspect starts a node's agent. It lends this program to a node that has no rhid, or whose rhid cannot rehearse a firewall.
+// inspect starts a node's agent. It lends this program to a node that has no rhid.
 func (p *Push) inspect(n *pushNode) error {
 	start := func(ssh SSH) (err error) {
 		n.agent, err = ssh.connect(n.Node)
@@ -101,12 +101,10 @@ func (p *Push) inspect(n *pushNode) error {
 		return err
 	}
 	err := start(p.SSH)
-	lending := p.SSH
-	lending.lendsProgram = true
 	if p.SSH.lacksAgent(err) {
+		lending := p.SSH
+		lending.lendsProgram = true
 		err = start(lending)
-	} else if err == nil && !n.host.Rehearses && p.files.hasFirewall() && !p.SSH.Sudo {
-		err = n.replaceAgent(start, lending, p.SSH)
 	}
 	if err != nil {
 		return err
@@ -194,10 +192,6 @@ func (p *Push) keepNodes(test func(*pushNode) error) {
 
 // preview asks a node what its step would do.
 func (p *Push) preview(n *pushNode) error {
-	// The agent of 0.10.0 would reload and enable the program that has no file.
-	if !n.host.TakesPartialPushes && !(p.files.hasFirewall() && p.files.hasProxy()) {
-		return errors.New("its rhid needs the files of both nftables and HAProxy; install this version's package there")
-	}
 	answer, err := n.agent.call(request{Op: opPushPreview, Push: p.changeOf(n)})
 	n.result = answer.PushResult
 	return err

@@ -27,9 +27,6 @@ func (p *Push) rehearse() error {
 	}
 	uplinks := map[*pushNode][]netip.Addr{}
 	for _, n := range p.nodes {
-		if !n.host.Rehearses {
-			continue
-		}
 		answer, err := n.agent.call(request{Op: opUplinks})
 		if err != nil {
 			return fmt.Errorf("node %s: %w", n.Node, err)
@@ -39,10 +36,6 @@ func (p *Push) rehearse() error {
 	rules, _ := p.files.content(firewallName)
 	for _, n := range p.nodes {
 		if !n.result.LoadsFirewall {
-			continue
-		}
-		if !n.host.Rehearses {
-			p.Warn(fmt.Sprintf("%s: its rhid is too old to rehearse %s, so a missing rule may go unnoticed there", n.Node, firewallName))
 			continue
 		}
 		r := &rehearsalRequest{Rules: rules}
@@ -56,19 +49,6 @@ func (p *Push) rehearse() error {
 		}
 	}
 	return nil
-}
-
-// replaceAgent ends a node's agent, and starts another in the first of some ways that works.
-func (n *pushNode) replaceAgent(start func(SSH) error, ways ...SSH) (err error) {
-	for _, ssh := range ways {
-		if n.agent != nil {
-			_ = n.agent.ended() // it says only that the connection has ended
-		}
-		if err = start(ssh); err == nil {
-			return nil
-		}
-	}
-	return err
 }
 
 // runningNode returns what this host runs. A host without a valid configuration may still have a routing daemon.

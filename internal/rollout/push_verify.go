@@ -1,7 +1,6 @@
 package rollout
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -12,7 +11,6 @@ import (
 
 	"rhid/cluster"
 	"rhid/internal/api/control"
-	"rhid/internal/config"
 	"rhid/internal/failover/timing"
 )
 
@@ -24,8 +22,6 @@ const (
 	promptRetestTime = timing.StandbyRetest + 3500*time.Millisecond
 	// regularRetestTime applies if the daemon has not begun such a round.
 	regularRetestTime = timing.StandbyInterval + promptRetestTime
-	// usualDeadInterval is that of OSPF, unless the configuration states another.
-	usualDeadInterval = 40 * time.Second
 )
 
 // observation is what works on a node just before its step. It is taken that late because an earlier step may have moved a service.
@@ -75,19 +71,11 @@ func (p *Push) verify(ctx context.Context, n *pushNode, before observation) erro
 			want.watchUntil = began.Add(promptRetestTime)
 		}
 	}
-	if n.result.LoadsFirewall && !n.host.Rehearses && p.usesRoutingDaemon() {
-		// Without a rehearsal, only the end of the dead interval shows that the hellos are dropped.
-		want.watchUntil = began.Add(cmp.Or(p.cfg.Kernel.OSPF.DeadInterval, usualDeadInterval) + regularRetestTime)
-	}
 	if err := p.driver.verify(ctx, &n.node, want); err != nil {
 		return err
 	}
 	_, err := n.agent.call(request{Op: opPushServers}) // By now HAProxy has noticed a server that the new rules keep it from.
 	return err
-}
-
-func (p *Push) usesRoutingDaemon() bool {
-	return slices.ContainsFunc(p.cfg.Services, func(s config.Service) bool { return s.HasVia(config.ViaKernel) })
 }
 
 // expectNoLoss returns the expectation that a node keeps all that it has, with the same configuration.

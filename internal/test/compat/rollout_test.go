@@ -154,6 +154,9 @@ func (f *fleet) localiseField(h *host, dir, key, value string) string {
 var decisiveField = regexp.MustCompile(
 	`^\.restart$|^\.host\.(path|files\[\]\.path)$|\.status\.(node|state|config\.file|services\[\]\.(name|fitness))$`)
 
+// unneededField matches the fields of a reply that the release's agent sends, and its CLI does without.
+var unneededField = regexp.MustCompile(`^\.host\.(current_text|takes_pushes|tells_outages)$`)
+
 // replyFacts lists the decisive values of a reply, and the types of its other fields. Those of
 // the status have their own fixtures.
 func replyFacts(reply map[string]any) facts {
@@ -164,7 +167,7 @@ func replyFacts(reply map[string]any) facts {
 	walkScalars("", reply, false, func(path string, value any) {
 		if decisiveField.MatchString(path) {
 			f.addf("%s = %v", path, value)
-		} else if !strings.Contains(path, ".status.") {
+		} else if !strings.Contains(path, ".status.") && !unneededField.MatchString(path) {
 			f.addf("%s %T", path, value)
 		}
 	})
