@@ -34,10 +34,8 @@ type host struct {
 
 	hasTakeoverTier bool // the first tier is not that of a rank
 	legacyOSPF6     bool // see usesLegacyOSPF6
-	// isFresh reports that the text need not replace an earlier one. A file that states the network type is not from
-	// 0.7.0 or earlier, and its operator changes a device with Options.Current.
-	isFresh bool
-	// statesLink reports that rhid's file states something about the link. Otherwise the host keeps all of OSPF's routes, as in 0.7.0.
+	// statesLink reports whether rhid's file states something about the link. Only then does the host get a filter for OSPF's routes.
+	// A host that was prepared without the filter may reach its clients by the routes that the filter would drop.
 	statesLink bool
 }
 
@@ -133,7 +131,7 @@ func writeHost(t *text, h host) error {
 	}
 	warnOfLostAdjacency(t, h, h.options.HostInterface, SideHost)
 	t.testStatus()
-	if !h.link.isBroadcast() && !h.isFresh {
+	if !h.link.isBroadcast() && h.link.Network == "" {
 		t.comment("The link is point-to-point. If other OSPF speakers share it, print both sides with --network broadcast.")
 	}
 	write(t, h)
@@ -183,7 +181,6 @@ func newHost(cfg *config.Config, n *config.Node, o Options) host {
 	h.link.OSPFLink = stated
 	h.address = n.Address
 	h.statesLink = cfg.OSPFLinkOf(n.Name) != config.OSPFLink{}
-	h.isFresh = cfg.OSPFLinkOf(n.Name).Network != "" && o.Current == ""
 	h.vrf = config.VRFDevice(n.VRF, cfg.VRF)
 	if cfg.Kernel.NextHop == "tier" {
 		h.tiers = cfg.Kernel.Tiers
@@ -269,7 +266,7 @@ func frrExportFilter(t *text, h host) {
 			}
 		}
 	}
-	if h.isFresh {
+	if h.options.Current == "" {
 		frrExtendLists(t, h.families)
 		writeMaps(h.families)
 		return
@@ -284,12 +281,12 @@ func frrExportFilter(t *text, h host) {
 // even for the same ID.
 func frrRouterID(t *text, h host, f family) {
 	command := fmt.Sprintf("%s router-id %s", f.ospf, h.routerID)
-	if f.name == "ipv6" && !h.isFresh {
+	if f.name == "ipv6" && h.options.Current != "" {
 		if t.current.has(command) {
 			t.comment(" Already set: %s", command)
 			return
 		}
-		t.comment(" The next line restarts OSPFv3. If FRR has it already, leave it out, or print this configuration with --current FILE.")
+		t.comment(" The next line restarts OSPFv3.")
 	}
 	t.line(" %s", command)
 }

@@ -116,7 +116,7 @@ func TestWrite(t *testing.T) {
 			[]string{
 				"interface ens3\n ip ospf network broadcast\n", " ip ospf area 0.0.0.1\n", "interface eth7\n",
 				" match ip next-hop prefix-list RHID-TIER-100\n set metric 100\n",
-				" ospf router-id 10.1.0.11\n", "ipv6 prefix-list RHID-VIPS6 seq 5 permit fd00:255::/64 ge 128\n",
+				" ospf router-id 10.1.0.11\n", "ipv6 prefix-list RHID-VIPS6 permit fd00:255::/64 ge 128\n",
 			},
 			[]string{"BGP", "host lb2"},
 		},
