@@ -150,7 +150,7 @@ func (s *Script) act(verb string, a *action) {
 	case "fail":
 		check := a.oneOf(append(s.setup.services(), groupCheck))
 		each(a.hosts(), func(h *Host) { w.FailCheck(h, check, a.on) })
-	case "reload", "reorder", "former-defaults":
+	case "reload", "reorder":
 		s.reload(verb, a)
 	case "crash-unnoticed", "foreign-route", "pause", "freeze-host", "silence-link", "silence-line", "silence-uplink", "stall-router",
 		"reload-wrong-check", "other-program":
@@ -337,22 +337,14 @@ func (s *Script) actOnLAN(verb string, a *action) {
 // reload carries out the actions that reload the nodes' configuration.
 func (s *Script) reload(verb string, a *action) {
 	w := s.World
-	load := func(next setup, hosts []*Host) {
-		text, err := next.configuration()
-		a.check(err)
-		each(hosts, func(h *Host) { a.check(w.Reload(h, text)) })
-	}
-	switch verb {
-	case "reorder":
-		s.setup.Order = strings.ReplaceAll(a.next(), ",", ", ")
-		load(s.setup, w.Hosts)
-	case "former-defaults":
-		former := s.setup
-		former.Defaults = false
-		load(former, a.hosts())
-	default:
+	if verb == "reload" {
 		a.check(w.reloadUnchanged(a.hosts()))
+		return
 	}
+	s.setup.Order = strings.ReplaceAll(a.next(), ",", ", ")
+	text, err := s.setup.configuration()
+	a.check(err)
+	each(w.Hosts, func(h *Host) { a.check(w.Reload(h, text)) })
 }
 
 // record adds what the nodes say to the output, if the script has one.
