@@ -28,12 +28,17 @@ func caseFamilies() []caseFamily {
 		{"durations", durationCases},
 		{"hidden", hiddenCases},
 		{"hours", hourCases},
+		{"nights", nightCases},
 		{"lans", lanCases},
 		{ordinaryFamily, ordinaryCases},
+		{"ordinary-access-lists", ordinaryAccessListCases},
 		{"reference", referenceCases},
+		{"behind-proxy", behindProxyCases},
+		{"other-program", otherProgramCases},
 		{"signals", signalCases},
 		{"flapping", flappingCases},
 		{"intermittent", intermittentCases},
+		{"slow-rhythms", slowRhythmCases},
 		{"aftermath", aftermathCases},
 		{"access-lists", accessListCases},
 		{"partial-loss", partialLossCases},
@@ -338,6 +343,11 @@ func (s setup) faultsWithDuration() (faults []fault) {
 	return faults
 }
 
+// endingAfter returns a fault that is repaired after a time.
+func (f fault) endingAfter(d time.Duration) fault {
+	return fault{name: fmt.Sprint(f.name, "~", d), begin: fmt.Sprintf("%s\nwait %s\n%s", f.begin, d, f.repair)}
+}
+
 func durationCase(cluster clusterKind, f fault, draw int) *matrixCase {
 	const shortest, longest = 0.3, 90.0
 	r := randomFor(cluster.name, f.name, fmt.Sprint(draw))
@@ -346,8 +356,7 @@ func durationCase(cluster clusterKind, f fault, draw int) *matrixCase {
 	if r.IntN(3) == 0 {
 		cluster = randomShape(r).of(cluster)
 	}
-	brief := fault{name: fmt.Sprint(f.name, "~", duration), begin: fmt.Sprintf("%s\nwait %s\n%s", f.begin, duration, f.repair)}
-	c := newCase(cluster, usualPolicy(r), "", brief).vary("")
+	c := newCase(cluster, usualPolicy(r), "", f.endingAfter(duration)).vary("")
 	c.sampled = c.seed%25 == 0
 	return c
 }
@@ -441,6 +450,19 @@ func hourCases() (cases []*matrixCase) {
 				}
 			}
 		}
+	}
+	return cases
+}
+
+// nightCases leaves a fault of the reference deployment unrepaired for four hours, in which the nodes forget their attempts many times.
+func nightCases() (cases []*matrixCase) {
+	world := referenceWorld{plainReference, PlainBGP}
+	for _, f := range slices.Concat(world.behindProxyFaults("a1,a2"), world.proxyFaultsAmong("site-servers-refuse@a")) {
+		c := world.newCase("quiet", f)
+		c.world += "/night" // Other families watch the same faults for a minute.
+		c.watchFor = 4 * time.Hour
+		c.sampled = f.name == "clients-refused-behind-proxy@a1,a2"
+		cases = append(cases, c)
 	}
 	return cases
 }

@@ -36,6 +36,7 @@ func ordinaryEvents(nodes []string) []ordinaryEvent {
 		{name: "clients-vanish@wan", actions: "lose-way-back 9s"},
 		{name: "servers-restart-unchecked@all", actions: "fail-behind-proxy refused all 1500ms"}, // The clients' retries succeed.
 		{name: "clients-reconnect@a1", actions: "black-hole full a1\nwait 1500ms\nundo black-hole full a1"},
+		{name: "router-pauses@b~3s", actions: "stall-router b 3s"},
 	}
 	for _, gap := range []string{"600ms", "800ms", "1s"} {
 		events = append(events, ordinaryEvent{name: "line-goes-silent@all~" + gap, actions: "silence-line " + gap})
@@ -72,8 +73,7 @@ func ordinaryEvents(nodes []string) []ordinaryEvent {
 
 // ordinaryCases has each event with one active node and with one in each site, with both protocols, and with busy and quiet clients.
 func ordinaryCases() (cases []*matrixCase) {
-	worlds := withBothProtocols(clusterKind{"reference", setup{}}, clusterKind{"reference-per-site", setup{Service: "scope: site"}})
-	for _, world := range worlds {
+	for _, world := range withBothProtocols(plainReference, perSiteReference) {
 		for _, event := range ordinaryEvents(world.nodes()) {
 			// If the other site announces too, the routers themselves take the clients there while a LAN has no routes.
 			isRerouted := event.policy == HostOSPF && world.Service != ""
@@ -87,6 +87,22 @@ func ordinaryCases() (cases []*matrixCase) {
 				c.ordinary = &event
 				cases = append(cases, c)
 			}
+		}
+	}
+	return cases
+}
+
+// ordinaryAccessListCases repeats the ordinary day behind routers that have always dropped the path probes, or every probe.
+// Unlike the family ordinary, it may have known failures.
+func ordinaryAccessListCases() (cases []*matrixCase) {
+	for _, list := range []Firewall{AtRouters, OnlyServicePorts} {
+		for _, c := range ordinaryCases() {
+			isRouterEvent := c.faults[0].strikes("a~3s", "b~3s")
+			c.sampled = (isRouterEvent && strings.HasPrefix(c.world, "reference/") && strings.HasSuffix(c.world, "/busy")) || c.seed%30 == 0
+			c.world += "/access-list-" + string(list)
+			c.setup.Firewall = list
+			c.setup.InBandGossip = true
+			cases = append(cases, c)
 		}
 	}
 	return cases

@@ -16,13 +16,16 @@ type referenceWorld struct {
 	policy Policy
 }
 
+// These clusters have one active node, one in each site, and only one site.
+var (
+	plainReference   = clusterKind{"reference", setup{}}
+	perSiteReference = clusterKind{"reference-per-site", setup{Service: "scope: site"}}
+	oneSiteReference = clusterKind{"reference-one-site", setup{Nodes: strings.Fields("a1 a2")}}
+)
+
 // referenceWorlds has a service with one active node, one that is active in both sites, and one whose first site has a single node.
 func referenceWorlds() []referenceWorld {
-	return withBothProtocols(
-		clusterKind{"reference", setup{}},
-		clusterKind{"reference-per-site", setup{Service: "scope: site"}},
-		clusterKind{"reference-lone-node", setup{Nodes: strings.Fields("a1 b1 b2")}},
-	)
+	return withBothProtocols(plainReference, perSiteReference, clusterKind{"reference-lone-node", setup{Nodes: strings.Fields("a1 b1 b2")}})
 }
 
 func withBothProtocols(clusters ...clusterKind) (worlds []referenceWorld) {
@@ -140,7 +143,7 @@ func referenceCases() (cases []*matrixCase) {
 	for _, world := range referenceWorlds() {
 		for _, f := range slices.Concat(world.moreFaults(), world.proxyFaults(), world.lanFaults("a"), world.lanFaults("b")) {
 			c := world.newCase("", f).vary("")
-			c.sampled = c.seed%12 == 0
+			c.sampled = c.seed%12 == 0 || f.name == "proxy-exits@a1"
 			cases = append(cases, c)
 		}
 		for _, hidden := range slices.Concat(world.hiddenFaults(), world.proxyFaultsAmong(hiddenAtProxy)) {
@@ -225,10 +228,10 @@ func flappingWithoutSoundSite(rhythms []rhythm) (cases []*matrixCase) {
 	faultsOf := func(world referenceWorld) []fault {
 		return slices.Concat(world.lanFaults("a"), world.faultsAmong("host-drops-vip@a1 link-silent@a1"))
 	}
-	for _, world := range withBothProtocols(clusterKind{"reference-one-site", setup{Nodes: strings.Fields("a1 a2")}}) {
+	for _, world := range withBothProtocols(oneSiteReference) {
 		cases = append(cases, world.flapEach(nil, faultsOf(world), rhythms)...)
 	}
-	for _, world := range withBothProtocols(clusterKind{"reference", setup{}}) {
+	for _, world := range withBothProtocols(plainReference) {
 		for _, hidden := range world.faultsOf(hiddenKinds, "b") {
 			cases = append(cases, world.flapEach([]fault{hidden}, faultsOf(world), rhythms)...)
 		}

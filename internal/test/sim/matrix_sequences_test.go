@@ -19,7 +19,7 @@ func intermittentCases() (cases []*matrixCase) {
 		{name: "proxy-exits", begin: "exit-proxy $"},
 	}
 	rhythms := []rhythm{{800 * time.Millisecond, time.Second}, {1500 * time.Millisecond, 2 * time.Second}}
-	for _, world := range withBothProtocols(clusterKind{"reference", setup{}}) {
+	for _, world := range withBothProtocols(plainReference) {
 		faults := slices.Concat(world.lanFaults("a"), world.faultsAmong("uplink-silent@a link-silent@a1"))
 		for _, hosts := range []string{"a1", "a1,a2", "all"} {
 			faults = append(faults, world.faultsOf(ofHosts, hosts)...)
@@ -28,6 +28,41 @@ func intermittentCases() (cases []*matrixCase) {
 			c.sampled = strings.HasSuffix(c.world, "/busy")
 			cases = append(cases, c)
 		}
+	}
+	return cases
+}
+
+// slowRhythmCases repeats faults with long pauses, so that their gaps need one to two minutes to add up to a page, or never do.
+func slowRhythmCases() (cases []*matrixCase) {
+	ofAll := []faultKind{
+		{name: "host-drops-vip", begin: "black-hole host $"},
+		{name: "session-lost", begin: "drop-session $"},
+		{name: "proxy-exits", begin: "exit-proxy $"},
+		{name: "servers-refuse", begin: "lose-servers all $"},
+	}
+	rhythms := []rhythm{
+		{800 * time.Millisecond, 4 * time.Second}, {3 * time.Second, 10 * time.Second}, {3 * time.Second, 17 * time.Second},
+		{6 * time.Second, 40 * time.Second},
+	}
+	failedCheck := fault{name: "health-page-stalls@all", begin: "stall-health-page all"}
+	for _, world := range withBothProtocols(plainReference, clusterKind{"reference-one-node", setup{Nodes: []string{"a1"}}}) {
+		faults := slices.Concat(world.faultsOf(ofAll, "all"), world.lanFaults("a"))
+		if len(world.nodes()) > 1 {
+			faults = slices.Concat(faults, world.faultsAmong("host-drops-vip@a1 link-silent@a1"), world.behindProxyFaults("a1,a2")[:1])
+		}
+		add := func(f fault, each rhythm) {
+			c := world.newCase("busy", f.flapping(each.length, each.pause))
+			c.watchFor = 4 * time.Minute
+			fillsWindow := each.pause == 17*time.Second // Its gaps add up to a page only in the second minute.
+			c.sampled = (world.policy == PlainBGP && f.strikes("all") && (fillsWindow || f == failedCheck)) || c.seed%12 == 0
+			cases = append(cases, c)
+		}
+		for _, f := range faults {
+			for _, each := range rhythms {
+				add(f, each)
+			}
+		}
+		add(failedCheck, rhythm{300 * time.Millisecond, 8700 * time.Millisecond}) // One check in nine fails, and no client does.
 	}
 	return cases
 }
@@ -54,7 +89,7 @@ func (r referenceWorld) harmlessEvents() []fault {
 func aftermathCases() (cases []*matrixCase) {
 	const ofActiveNode = "crash@a1 stop@a1 session-lost@a1 host-drops-vip@a1 router-drops-vip@a1"
 	fullTable := fault{name: "conntrack-full@a1", begin: "black-hole conntrack a1", repair: "undo black-hole conntrack a1"}
-	for _, world := range withBothProtocols(clusterKind{"reference", setup{}}) {
+	for _, world := range withBothProtocols(plainReference) {
 		faults := slices.Concat(world.faultsAmong(ofActiveNode), world.proxyFaultsAmong("proxy-exits@a1"), []fault{fullTable})
 		for _, event := range world.harmlessEvents() {
 			for _, f := range faults {

@@ -272,8 +272,10 @@ func (c *matrixCase) run(driver func(*World) Driver) (result caseResult) {
 		}
 	}
 	w.watchHoldDown()
-	act("failback cluster\nwait 1s\nundo failback cluster") // the end of a fault may leave no trace
-	w.awaitRestored()
+	act("failback cluster\nwait 1s\nundo failback cluster")  // the end of a fault may leave no trace
+	if c.ordinary == nil || c.setup.Firewall == NoFirewall { // The access list of an ordinary day stays, and so does its warning.
+		w.awaitRestored()
+	}
 	result.after = w.TakeFindings()
 	if !c.isRepaired() {
 		result.before = result.after
