@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -27,6 +28,8 @@ const (
 
 	// waitTolerance is one probe interval at rest. Any change of the engine can shift the probes by that much against a later fault.
 	waitTolerance = 250 * time.Millisecond
+	// exitTolerance replaces it after a proxy's exit, which a node notices without a probe. It is one sample of the clients.
+	exitTolerance = sampleInterval
 	// reportTolerance is how much later a page may come, and how much further the report may be from the truth.
 	reportTolerance = 5 * time.Second
 	// pageDue is the failed time after which somebody must have been paged.
@@ -120,9 +123,20 @@ func (s score) harmSince(before score) string {
 	}
 }
 
+// endsWithProxyExit matches the name of a run whose last fault is one exit of a proxy.
+var endsWithProxyExit = regexp.MustCompile(`(^| )proxy-(exits|restarts)@\w+: `)
+
+// toleranceOf returns how much longer a client may wait in the run with a name.
+func toleranceOf(name string) time.Duration {
+	if endsWithProxyExit.MatchString(name) {
+		return exitTolerance
+	}
+	return waitTolerance
+}
+
 // costsSince names what has got worse and may be accepted for a reason.
-func (s score) costsSince(before score) (costs []string) {
-	if s.Waited > before.Waited+waitTolerance {
+func (s score) costsSince(before score, tolerance time.Duration) (costs []string) {
+	if s.Waited > before.Waited+tolerance {
 		costs = append(costs, "a longer wait")
 	}
 	if s.Resets > before.Resets {
@@ -153,10 +167,11 @@ func (card scorecard) compare(released, listed scorecard) (problems []string, su
 		}
 		accepted, isListed := listed[name]
 		harm := now.harmSince(before)
-		costs := now.costsSince(before)
+		tolerance := toleranceOf(name)
+		costs := now.costsSince(before, tolerance)
 		if harm != "" || costs != nil {
 			worse++
-		} else if before.harmSince(now) != "" || before.costsSince(now) != nil {
+		} else if before.harmSince(now) != "" || before.costsSince(now, tolerance) != nil {
 			better++
 		}
 		switch {
@@ -164,7 +179,7 @@ func (card scorecard) compare(released, listed scorecard) (problems []string, su
 			problems = append(problems, fmt.Sprintf("%s, which cannot be listed; it had %s\n%s\t%s", harm, before, name, now))
 		case costs != nil && !isListed:
 			problems = append(problems, fmt.Sprintf("%s; it had %s\n%s\t%s", strings.Join(costs, " and "), before, name, now))
-		case costs != nil && now.costsSince(accepted) != nil:
+		case costs != nil && now.costsSince(accepted, tolerance) != nil:
 			problems = append(problems, fmt.Sprintf("worse than listed; the list has %s\n%s\t%s", accepted, name, now))
 		case costs == nil && isListed:
 			problems = append(problems, "no longer worse, so remove it from the list\n"+name)
@@ -242,11 +257,25 @@ func TestScorecardFindsWhatGotWorse(t *testing.T) {
 	}
 }
 
+func TestProxyExitHasANarrowerTolerance(t *testing.T) {
+	for name, isWorse := range map[string]bool{
+		"proxy-exits@a1: reference/ebgp":                       true,
+		"crash@a2 + proxy-restarts@a1: reference/ebgp":         true,
+		"proxy-exits@a2 + crash@a1: reference/ebgp":            false,
+		"proxy-exits-flaps@a1~1s,1s: reference/host-ospf/busy": false,
+	} {
+		problems, _ := scorecard{name: {Waited: 200 * time.Millisecond}}.compare(scorecard{name: {}}, nil)
+		if (problems != nil) != isWorse {
+			t.Errorf("%s: a wait of 200 ms more gives %q", name, problems)
+		}
+	}
+}
+
 func TestNewPageForABriefOutageIsWorse(t *testing.T) {
 	quiet := score{Failed: 3 * time.Second, Unpaged: 3 * time.Second}
 	paged := quiet
 	paged.Paged = true
-	if diff := cmp.Diff([]string{"a needless page"}, paged.costsSince(quiet)); diff != "" {
+	if diff := cmp.Diff([]string{"a needless page"}, paged.costsSince(quiet, waitTolerance)); diff != "" {
 		t.Error(diff)
 	}
 }
