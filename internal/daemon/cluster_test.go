@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"rhid/internal/api/control"
 	"rhid/internal/api/controlhttp"
 	"rhid/internal/test/router"
 )
@@ -147,13 +148,17 @@ func (f *fleet) awaitNodeEvents(node, of string, want ...string) {
 // These are the MEDs of rank 0, and of the worst rank among three nodes.
 const bestMED, worstMED = 100, 400
 
-// awaitKeptRoute waits until the only route is the one that a node keeps although the service is down. That may be any node, because the
-// service moves to a standby whose health check has not failed yet.
-func (f *fleet) awaitKeptRoute() {
+// awaitFailedStandby waits until node has heard that standby cannot serve.
+func (f *fleet) awaitFailedStandby(node, standby string) {
 	f.t.Helper()
-	f.eventually("one node keeps the last route", func() error {
-		if paths := f.router.Paths(); len(paths) != 1 || int(paths[0].MED) != worstMED {
-			return fmt.Errorf("got %+v", paths)
+	f.eventually(node+" knows that "+standby+" cannot serve", func() error {
+		status, err := f.nodes[node].client.Status(f.t.Context())
+		if err != nil {
+			return err
+		}
+		isAboutStandby := func(a control.Alarm) bool { return a.Code == control.AlarmCannotServe && a.AffectedNode == standby }
+		if !slices.ContainsFunc(status.Alarms, isAboutStandby) {
+			return fmt.Errorf("got %+v", status.Alarms)
 		}
 		return nil
 	})
@@ -167,10 +172,14 @@ func (f *fleet) hasOnlyRoute(node string, med int) error {
 }
 
 // The service follows the order a1, a2, b1 through a crash, a stop and a restart, and b1 records each as an event.
+// When no node can serve, the active node keeps its route.
 func TestTakeover(t *testing.T) {
-	srv := listen(t, "")
+	port := strconv.Itoa(freePort(t, "127.101.1.1"))
+	serverOfA1 := listen(t, "127.101.1.1:"+port)
+	listen(t, "127.101.1.2:"+port)
+	serverOfB1 := listen(t, "127.101.1.3:"+port)
 	f := newFleet(t, `- {name: s, vips: [10.255.0.10/32], order: [a1, a2, b1], failback: {delay: 500ms}, check: echo, `+
-		`servers: {addresses: ["`+srv.Addr().String()+`"]}}`, "a1", "a2", "b1")
+		`servers: {addresses: ["self:`+port+`"]}}`, "a1", "a2", "b1")
 	f.start("a1", "a2", "b1")
 	f.holders("a1")
 	f.stays(3*time.Second, "a1")
@@ -188,9 +197,12 @@ func TestTakeover(t *testing.T) {
 	f.awaitNodeEvents("b1", "a1", "alive", "dead", "alive")
 	f.awaitNodeEvents("b1", "a2", "alive", "left")
 	f.stays(time.Second, "a1")
-	srv.Close() //nolint:errcheck,gosec // a test server
-	f.awaitKeptRoute()
-	listen(t, srv.Addr().String())
+	// If both servers failed at once, a1 might notice first, and would rightly hand over to b1.
+	serverOfB1.Close() //nolint:errcheck,gosec // a test server
+	f.awaitFailedStandby("a1", "b1")
+	serverOfA1.Close() //nolint:errcheck,gosec // a test server
+	f.eventually("a1 keeps the last route", func() error { return f.hasOnlyRoute("a1", worstMED) })
+	listen(t, serverOfA1.Addr().String())
 	f.eventually("a1 has its best route again", func() error { return f.hasOnlyRoute("a1", bestMED) })
 }
 
