@@ -9,21 +9,26 @@ import (
 	"rhid/internal/failover/timing"
 )
 
+// The report has each gap with its own length. The manual promises that from half a second, but the nodes miss up to a quarter of the
+// gaps of 0.8 to 1 s. The longer gaps are without BFD, which would move the service.
 func TestReportHasEachBriefOutage(t *testing.T) {
-	const (
-		gaps   = 8
-		missed = 2 // Probes at the steady rate can miss a gap of less than a second.
-	)
+	const ms = time.Millisecond
+	link := func(s *twoSites, on bool) { s.SilenceLink(s.Host("a1"), on) }
+	routers := func(s *twoSites, on bool) { s.StallRouter("a", on) }
 	for name, tt := range map[string]struct {
-		fault      func(*twoSites, bool)
-		gap, pause time.Duration
+		fault        func(*twoSites, bool)
+		network      string
+		gap, pause   time.Duration
+		gaps, missed int
 	}{
-		"a node's link": {func(s *twoSites, on bool) { s.SilenceLink(s.Host("a1"), on) }, 800 * time.Millisecond, 2250 * time.Millisecond},
-		"the routers":   {func(s *twoSites, on bool) { s.StallRouter("a", on) }, time.Second, 3050 * time.Millisecond},
+		"a node's link":          {fault: link, network: "reflect", gap: 1300 * ms, pause: 2250 * ms, gaps: 5},
+		"the routers":            {fault: routers, network: "reflect", gap: 1600 * ms, pause: 3050 * ms, gaps: 4},
+		"a node's link, briefly": {fault: link, network: "reflect bfd", gap: 800 * ms, pause: 2250 * ms, gaps: 8, missed: 2},
+		"the routers, briefly":   {fault: routers, network: "reflect bfd", gap: 1000 * ms, pause: 3050 * ms, gaps: 8, missed: 2},
 	} {
 		t.Run(name, func(t *testing.T) {
-			playTwoSites(t, "reflect bfd", func(s *twoSites) {
-				for range gaps {
+			playTwoSites(t, tt.network, func(s *twoSites) {
+				for range tt.gaps {
 					tt.fault(s, true)
 					s.watch(tt.gap)
 					tt.fault(s, false)
@@ -33,8 +38,8 @@ func TestReportHasEachBriefOutage(t *testing.T) {
 				outages := s.availability("").Outages
 				// The length is known to a probe interval at the steady rate, and a gap is never joined to the next.
 				isInexact := func(o journal.Period) bool { return (o.To.Sub(o.From) - tt.gap).Abs() > timing.LossConfirm }
-				if len(outages) < gaps-missed || len(outages) > gaps || slices.ContainsFunc(outages, isInexact) {
-					t.Errorf("clients have failed %d times for %v, and the report has %+v", gaps, tt.gap, outages)
+				if len(outages) < tt.gaps-tt.missed || len(outages) > tt.gaps || slices.ContainsFunc(outages, isInexact) {
+					t.Errorf("clients have failed %d times for %v, and the report has %+v", tt.gaps, tt.gap, outages)
 				}
 			})
 		})
