@@ -61,7 +61,7 @@ func TestLossThatMovesNothing(t *testing.T) {
 	l.Node("lb-bj-1").Rhid("switch", "esign", "--to", "lb-bj-1", "--wait", "30s")
 	const probeSYNs = "tcp sport 61440-61695 tcp flags syn "
 	// A proxy's connection crosses six links to its server and back. If each lost 5 %, a quarter of HAProxy's health checks would fail.
-	// HAProxy would then drop a server now and then, and that is a real outage.
+	// HAProxy would then drop a server now and then, and that is a real outage. So that path has a step of its own, with one lossy link.
 	const notToServers = "ip saddr != 10.9.0.0/16 ip daddr != 10.9.0.0/16 "
 	vip := netip.MustParseAddrPort(bankATM)
 	for name, begin := range map[string]func() (end func()){
@@ -71,6 +71,17 @@ func TestLossThatMovesNothing(t *testing.T) {
 		},
 		"a branch loses 30 %":  func() func() { return l.DropOnLink("client-bj:eth1", "numgen random mod 100 < 30") },
 		"every link loses 5 %": func() func() { return l.DropOnEveryLink(notToServers + "numgen random mod 100 < 5") },
+		"the servers' links lose 3 %": func() func() {
+			var repairs []func()
+			for _, router := range []string{"tor-bj", "tor-bj2", "tor-sh", "tor-sh2"} {
+				repairs = append(repairs, l.DropOnLink(router+":servers", "numgen random mod 100 < 3"))
+			}
+			return func() {
+				for _, repair := range repairs {
+					repair()
+				}
+			}
+		},
 		"a rate limit on the probes": func() func() {
 			return filter("input", probeSYNs+"meter each { ip saddr . tcp dport limit rate over 3/second } drop", l.Hosts...)
 		},
