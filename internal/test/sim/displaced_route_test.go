@@ -89,7 +89,7 @@ func TestDisplacedRouteDoesNotWinAgain(t *testing.T) {
 
 // A node that has postponed its OSPF withdrawal must not bring back a service that has been removed meanwhile.
 func TestRemovedServiceEndsPostponedWithdrawal(t *testing.T) {
-	w := bootWithOldFile(t, setup{Network: Network{Policy: HostOSPF}, Services: 2}, func(file string) string { return file })
+	w := bootWithOldFile(t, setup{Policy: HostOSPF, Services: 2}, func(file string) string { return file })
 	b1 := w.Host("b1")
 	w.SetSessions(b1, true, false)
 	w.Advance(10 * time.Second)

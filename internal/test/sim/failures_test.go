@@ -204,7 +204,7 @@ func (w *scene) expectVisits(most int) {
 // Path probes are answered over the management network. With many services, their lost results outlast the fault.
 func TestSilentManagementNetworkMovesNoneOfManyServices(t *testing.T) {
 	w := bootRandom(t, rand.New(rand.NewPCG(1, 1)), 1, []Policy{PlainBGP}, func(s *setup) {
-		*s = setup{Network: Network{Policy: PlainBGP, Reflect: true}, Services: 200}
+		*s = setup{Policy: PlainBGP, Reflect: true, Services: 200}
 	})
 	w.OnRoute = func(c RouteChange) { w.Violatef("%s changes its route for %s", c.Host, c.VIP.Prefix) }
 	w.DropGossip(w.Hosts, w.Hosts, true)
@@ -217,7 +217,7 @@ func TestSilentManagementNetworkMovesNoneOfManyServices(t *testing.T) {
 // The other site takes over, adds a backup and steps down on trial. The link may return at any moment of that.
 func TestEndOfPartitionMovesNoClientOfTheActiveSite(t *testing.T) {
 	for silence := 2 * time.Second; silence < 8*time.Second; silence += 130 * time.Millisecond {
-		s := setup{Network: Network{Policy: PlainBGP, SameAS: true, InBandGossip: true}, Services: 1, VIPs: 1}
+		s := setup{Policy: PlainBGP, SameAS: true, InBandGossip: true, Services: 1, VIPs: 1}
 		w := newScene(t, s, uint64(silence))
 		w.boot()
 		w.SilenceUplink("b", true)
@@ -235,7 +235,7 @@ func TestEndOfPartitionMovesNoClientOfTheActiveSite(t *testing.T) {
 // A router can delay the first LSA by 5 s. The path probe may then be answered a moment before the service probe.
 func TestLateRouteAtColdStartCausesNoBackup(t *testing.T) {
 	for delay := 4 * time.Second; delay < 6*time.Second; delay += 10 * time.Millisecond {
-		s := setup{Network: Network{Policy: Redistribution, Reflect: true, Loss: 0.05}, Services: 2, VIPs: 1, Ports: 1}
+		s := setup{Policy: Redistribution, Reflect: true, Loss: 0.05, Services: 2, VIPs: 1, Ports: 1}
 		w := newScene(t, s, uint64(delay))
 		w.OnRoute = func(c RouteChange) {
 			if c.VIP == w.VIPs[1] && c.Host.Site == "a" {

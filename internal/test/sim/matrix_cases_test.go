@@ -18,7 +18,7 @@ type clusterKind struct {
 
 func clusterKinds() []clusterKind {
 	pair := func(service string, ecmp bool) setup {
-		return setup{Network: Network{InBandGossip: true, ECMP: ecmp}, Init: true, Nodes: []string{"a1", "a2"}, Service: service}
+		return setup{InBandGossip: true, ECMP: ecmp, Init: true, Nodes: []string{"a1", "a2"}, Service: service}
 	}
 	return []clusterKind{
 		{"pair", pair("", false)},

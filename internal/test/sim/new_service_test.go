@@ -107,7 +107,7 @@ func TestAdditionStartsOnItsMainNode(t *testing.T) {
 	}{
 		{"service", setup{Network: plain, Services: 2}, withoutS1, []string{"b1"}},
 		{"service without fail-back", setup{Network: plain, Services: 2, Service: "failback: {mode: never}"}, withoutS1, []string{"b1"}},
-		{"service over OSPF", setup{Network: Network{Policy: HostOSPF}, Services: 2}, withoutS1, []string{"b1"}},
+		{"service over OSPF", setup{Policy: HostOSPF, Services: 2}, withoutS1, []string{"b1"}},
 		{"VIP", setup{Network: plain, VIPs: 2}, replacing(", 10.255.0.2/32", ""), []string{"a1"}},
 		{"main node", setup{Network: plain}, replacing("order: [a1, a2, ", "order: ["), []string{"a1"}},
 		{"standbys", setup{Network: plain}, replacing("order: [a1, a2, b1, b2]", "order: [a1]"), nil},
@@ -164,13 +164,13 @@ func TestNewServiceWaitsOnlyWhileThatHelps(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			script(bootWithOldFile(t, setup{Network: Network{Policy: PlainBGP}, Services: 2}, withoutS1))
+			script(bootWithOldFile(t, setup{Policy: PlainBGP, Services: 2}, withoutS1))
 		})
 	}
 }
 
 func TestAddedNodeTakesOverWithoutWaiting(t *testing.T) {
-	w := bootWithOldFile(t, setup{Network: Network{Policy: PlainBGP}}, replacing("order: [a1, a2, b1, b2]", "order: [b2]"))
+	w := bootWithOldFile(t, setup{Policy: PlainBGP}, replacing("order: [a1, a2, b1, b2]", "order: [b2]"))
 	w.reloadInTurn(2*time.Second, "a2")
 	w.wantAnnounced()
 	w.FailCheck(w.Host("b2"), "s0", true)
@@ -188,7 +188,7 @@ func TestRestoredServiceWaitsOnlyBriefly(t *testing.T) {
 		"the main node follows much later": {30 * time.Second, []string{"a1", "b1"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := bootWithOldFile(t, setup{Network: Network{Policy: PlainBGP}, Services: 2}, func(file string) string { return file })
+			w := bootWithOldFile(t, setup{Policy: PlainBGP, Services: 2}, func(file string) string { return file })
 			for _, h := range w.Hosts {
 				if err := w.Reload(h, withoutS1(w.setup.plainConfiguration())); err != nil {
 					t.Fatal(err)

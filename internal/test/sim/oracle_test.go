@@ -407,7 +407,7 @@ func TestOracleExceptsAFailBackAfterAHiddenRepair(t *testing.T) {
 }
 
 func TestOracleRejectsARouteThatNeverRests(t *testing.T) {
-	w, err := setup{Network: Network{Policy: PlainBGP}}.newWorld(1, newEngines)
+	w, err := setup{Policy: PlainBGP}.newWorld(1, newEngines)
 	if err != nil {
 		t.Fatal(err)
 	}

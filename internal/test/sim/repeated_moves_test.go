@@ -13,7 +13,7 @@ import (
 func bootDeployment(t *testing.T, change func(*setup)) *scene {
 	t.Helper()
 	s := setup{
-		Network:    Network{Policy: PlainBGP, Gateway: true, Reflect: true},
+		Policy: PlainBGP, Gateway: true, Reflect: true,
 		Deployment: true, Ports: 2, TwoRouters: true, BFD: true, StandbyProbes: true,
 	}
 	if change != nil {

@@ -123,7 +123,7 @@ func TestBackupServesWhileTheActiveSiteIsCutOff(t *testing.T) {
 func TestBackupFollowsTheTakeoverOrderWhenGossipIsSlow(t *testing.T) {
 	const probeInterval = 250 * time.Millisecond
 	for phase := time.Duration(0); phase < probeInterval; phase += probeInterval / 5 {
-		scenario(t, setup{Network: Network{GossipLag: 200 * time.Millisecond}}, fastPolicies, func(w *scene) {
+		scenario(t, setup{GossipLag: 200 * time.Millisecond}, fastPolicies, func(w *scene) {
 			w.Advance(phase)
 			before := w.routeChanges
 			w.apply(uplinkCut("a"))
@@ -157,7 +157,7 @@ func TestBackupLeavesAfterAGapThatFollowsATakeover(t *testing.T) {
 
 func TestFailedNodeWithdrawsAgainstLocalPreference(t *testing.T) {
 	for _, s := range []setup{
-		{Service: "all_down: keep"}, {Cluster: "max_withdrawals: 1"}, {Service: "all_down: keep", Network: Network{Firewall: AtHosts}},
+		{Service: "all_down: keep"}, {Cluster: "max_withdrawals: 1"}, {Service: "all_down: keep", Firewall: AtHosts},
 	} {
 		scenario(t, s, []Policy{PreferSiteA}, func(w *scene) {
 			w.apply(drain("node:a2"), serviceFails("a1"))
@@ -180,7 +180,7 @@ func TestSwitchSucceedsAgainstLocalPreference(t *testing.T) {
 }
 
 func TestOnlyWorkingNodeNeverWithdrawsToLook(t *testing.T) {
-	for _, s := range []setup{{}, {Network: Network{Firewall: AtHosts, NoICMP: true}}} {
+	for _, s := range []setup{{}, {Firewall: AtHosts, NoICMP: true}} {
 		scenario(t, s, []Policy{HostOSPF}, func(w *scene) {
 			w.apply(filters("a", "a1"))
 			w.Advance(3 * time.Minute)
@@ -221,7 +221,7 @@ func TestStoppingNodeSkipsAFilteredStandby(t *testing.T) {
 }
 
 func TestRefusalAlarmOutlastsTheTakeover(t *testing.T) {
-	scenario(t, setup{Network: Network{BMP: true}}, []Policy{PlainBGP}, func(w *scene) {
+	scenario(t, setup{BMP: true}, []Policy{PlainBGP}, func(w *scene) {
 		w.apply(filters("a", "a1"))
 		w.Advance(10 * time.Second)
 		for range 90 {
@@ -237,9 +237,9 @@ func TestRefusalAlarmOutlastsTheTakeover(t *testing.T) {
 }
 
 func TestMissingProbesCauseNoMoveAndAtMostAWarning(t *testing.T) {
-	setups := []setup{{Network: Network{Loss: 0.05}}}
+	setups := []setup{{Loss: 0.05}}
 	for _, f := range firewalls {
-		setups = append(setups, setup{Network: Network{Firewall: f}}, setup{Network: Network{Firewall: f, NoICMP: true}})
+		setups = append(setups, setup{Firewall: f}, setup{Firewall: f, NoICMP: true})
 	}
 	for _, s := range setups {
 		scenario(t, s, []Policy{PlainBGP}, func(w *scene) {
@@ -282,7 +282,7 @@ func TestGuardedWithdrawalIsUndoneAfterAReload(t *testing.T) {
 }
 
 func TestNewFirewallBetweenSitesCanBeAccepted(t *testing.T) {
-	scenario(t, setup{Network: Network{NoICMP: true}}, fastPolicies, func(w *scene) {
+	scenario(t, setup{NoICMP: true}, fastPolicies, func(w *scene) {
 		w.SetFirewall(BetweenSites)
 		w.Advance(time.Minute)
 		w.expectAnyAlarm()

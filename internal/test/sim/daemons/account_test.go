@@ -48,7 +48,7 @@ func playTwoSitesWith(t *testing.T, options, service string, scene func(*twoSite
 			return s.driver
 		}}
 		world := &datadriven.TestData{Cmd: "world", Input: "service: " + service + "\n"}
-		for _, option := range strings.Fields("off ports=1 in-band-gossip " + options) {
+		for option := range strings.FieldsSeq("off ports=1 in-band-gossip " + options) {
 			key, value, _ := strings.Cut(option, "=")
 			world.CmdArgs = append(world.CmdArgs, datadriven.CmdArg{Key: key, Vals: []string{value}})
 		}
