@@ -55,6 +55,7 @@ linters:
           files: ["${config-path}/checks/host/**", "!$test"]
           deny:
             - {pkg: rhid/checks/probe, desc: "what looks at this host needs nothing of what asks others"}
+            - {pkg: rhid/checks/haproxy, desc: "what looks at this host needs nothing of what asks others"}
         announce:
           files: ["${config-path}/announce/**"]
           deny:

@@ -22,7 +22,7 @@ for suite in trixie forky; do
 	cat "$cache/haproxy-$suite/versions"
 	RHID_HAPROXY_ROOT=$cache/haproxy-$suite "${GO:-go}" test -tags integration -vet=off -count=1 -p 1 -parallel 1 -timeout 30m \
 		-exec "$PWD/scripts/in-namespace.sh" -run "^($haproxy_tests)\$" \
-		./checks/probe ./internal/test/e2e/proxy ./internal/test/e2e/clients
+		./checks/haproxy ./internal/test/e2e/proxy ./internal/test/e2e/clients
 done
 
 export RHID_INTEROP_ROOTS=$cache/11:$cache/12:$cache/13:$cache/testing

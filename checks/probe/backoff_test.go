@@ -65,7 +65,7 @@ func TestOnlyRejectedLoginsBackOff(t *testing.T) {
 		backedOff := false
 		for range 10 {
 			res := checktest.ProbeWithin(t, p, probeLimit)
-			wantOutcome(t, res, "answer: ...")
+			checktest.WantOutcome(t, res, "answer: ...")
 			backedOff = backedOff || strings.Contains(res.Detail, "backing off")
 		}
 		if backedOff != tt.want {
@@ -124,7 +124,7 @@ func TestMySQLDelayedLoginUsesOneConnection(t *testing.T) {
 			return logins.Load() > 0
 		})
 		for range 5 {
-			wantOutcome(t, checktest.ProbeWithin(t, p, shortLimit), want)
+			checktest.WantOutcome(t, checktest.ProbeWithin(t, p, shortLimit), want)
 		}
 		if n := logins.Load(); n != 1 {
 			t.Errorf("user %q: %d logins, want 1", user, n)

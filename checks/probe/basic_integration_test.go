@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"rhid/checks"
+	"rhid/checks/checktest"
 	"rhid/internal/test/lab"
 )
 
@@ -34,13 +35,13 @@ backend empty
 `
 
 // startWeb starts a HAProxy with webConfig.
-func startWeb(t *testing.T, port int, secure string) *server {
+func startWeb(t *testing.T, port int, secure string) *checktest.Server {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "haproxy.cfg")
 	if err := os.WriteFile(path, fmt.Appendf(nil, webConfig, port, secure), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	return startServer(t, fmt.Sprint("tcp ", port), lab.HAProxy(t), "-db", "-f", path)
+	return checktest.StartServer(t, fmt.Sprint("tcp ", port), lab.HAProxy(t), "-db", "-f", path)
 }
 
 // The http and https checks against HAProxy, which selects the certificate by SNI, and against openssl.
@@ -65,9 +66,9 @@ func TestWebFailureModes(t *testing.T) {
 		}
 		ha := startWeb(t, 7621, secure)
 		cert, key := ca.certFiles(t, -time.Hour, 90*day, "web.example")
-		startServer(t, "tcp 7622", "openssl", "s_server", "-accept", "7622", "-cert", cert, "-key", key, "-www", "-quiet", "-Verify", "1")
+		checktest.StartServer(t, "tcp 7622", "openssl", "s_server", "-accept", "7622", "-cert", cert, "-key", key, "-www", "-quiet", "-Verify", "1")
 		startWeb(t, 7623, "")
-		startServer(t, "tcp 7619", "socat", "TCP4-LISTEN:7619,fork,reuseaddr", "SYSTEM:sleep 9") // for backend late
+		checktest.StartServer(t, "tcp 7619", "socat", "TCP4-LISTEN:7619,fork,reuseaddr", "SYSTEM:sleep 9") // for backend late
 		as := func(ca *authority, name, path string) *httpsOptions {
 			return &httpsOptions{Path: path, ExpectBody: "UP", CAFile: ca.file, ServerName: name}
 		}
@@ -86,7 +87,7 @@ func TestWebFailureModes(t *testing.T) {
 			{"unknown authority", as(other, "web.example", "/ok"), 7621,
 				"tls: certificate comes from an authority that is not trusted: CN=ours"},
 			{"wants a client certificate", up, 7622, "tls: the target refused the TLS connection: certificate required"},
-			{"hung process", up, while{7621, ha.hung}, "timeout: connected, but the TLS handshake did not end within 300ms"},
+			{"hung process", up, while{7621, ha.Hung}, "timeout: connected, but the TLS handshake did not end within 300ms"},
 		})
 	})
 }
@@ -124,11 +125,11 @@ func TestUnreachable(t *testing.T) {
 		wantStates(t, []state{
 			{"healthy", four(0), to("10.1.1.1", probeLimit), "ok: ...4 of 4 echo requests answered, round trip ..."},
 			{"healthy, IPv6", one, to("fd00::1", probeLimit), "ok: ...1 of 1 echo requests answered, round trip ..."},
-			{"50 % loss, max_loss 50", four(50), while{to("10.1.1.1", shortLimit), dropped(half)},
+			{"50 % loss, max_loss 50", four(50), while{to("10.1.1.1", shortLimit), checktest.Dropped(half)},
 				"ok: ...2 of 4 echo requests answered, round trip ..."},
-			{"50 % loss, max_loss 20", four(20), while{to("10.1.1.1", shortLimit), dropped(half)},
+			{"50 % loss, max_loss 20", four(20), while{to("10.1.1.1", shortLimit), checktest.Dropped(half)},
 				"answer: ...2 of 4 echo requests answered within 300ms, at most 20% may be lost..."},
-			{"black hole", four(20), while{to("10.1.1.1", shortLimit), dropped(requests)},
+			{"black hole", four(20), while{to("10.1.1.1", shortLimit), checktest.Dropped(requests)},
 				"timeout: ...no answer within 300ms (0 of 4 echo requests answered)..."},
 			{"answers no echo requests", one, while{to("10.1.1.1", shortLimit), ignores},
 				"timeout: ...no answer within 300ms (0 of 1 echo requests answered)..."},

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"rhid/checks"
+	"rhid/checks/checktest"
 )
 
 // TestResolveAll probes localhost through the real resolver.
@@ -19,7 +20,7 @@ func TestResolveAll(t *testing.T) {
 	to := targetOf(l.Addr().(*net.TCPAddr).AddrPort(), probeLimit)
 	to.Host = "localhost"
 	to.Source = netip.MustParseAddr("127.0.0.1")
-	p, err := typeOfOptions(&tcpOptions{}).NewProber(&tcpOptions{}, to, checks.Common{ResolveAll: true})
+	p, err := checktest.TypeOf(Types(), &tcpOptions{}).NewProber(&tcpOptions{}, to, checks.Common{ResolveAll: true})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -27,28 +28,10 @@ func TestResolveAll(t *testing.T) {
 		t.Errorf("%+v", res)
 	}
 	to.Addr = netip.MustParseAddr("127.0.0.9") // no listener at this address
-	if p, err = typeOfOptions(&tcpOptions{}).NewProber(&tcpOptions{}, to, checks.Common{}); err != nil {
+	if p, err = checktest.TypeOf(Types(), &tcpOptions{}).NewProber(&tcpOptions{}, to, checks.Common{}); err != nil {
 		t.Fatal(err)
 	}
 	if res := p.Probe(t.Context()); res.Cause != checks.CauseRefused {
 		t.Errorf("with a fixed address: %+v", res)
-	}
-}
-
-// If a name resolves to a host without a server, every type reports the resolved address.
-func TestFailureNamesResolvedAddress(t *testing.T) {
-	closed := closedPort(t)
-	to := checks.Target{Host: "localhost", Port: closed.Port(), Source: netip.MustParseAddr("127.0.0.1"), Limit: probeLimit}
-	for _, typ := range Types() {
-		if typ.Target != checks.TargetPort || typ.Name == "utilisation" { // A missing agent makes that check blind, not fail.
-			continue
-		}
-		o := optionsOf(typ.Name, map[string]map[string]any{
-			"udp": {"Send": "x"}, "dns": {"Query": "a.example"}, "radius": {"Secret": "x", "User": "x"}, "haproxy": {"Backend": "a"},
-			"haproxy-rate": {"Backend": "a"},
-		}[typ.Name])
-		if res := probeOnce(t, o, to); !matches(res, "refused: ...; localhost is 127.0.0.1") {
-			t.Errorf("%s: %+v", typ.Name, res)
-		}
 	}
 }

@@ -31,7 +31,7 @@ func (l *databaseLogin) hasPassword() bool { return l.Password != "" || l.Passwo
 
 func (l *databaseLogin) loginProblems(user, database string) checks.Problems {
 	ps := append(identifierProblems("user", user), identifierProblems("database", database)...)
-	ps = append(ps, eitherKey("password", l.Password, "password_file", l.PasswordFile)...)
+	ps = append(ps, EitherKey("password", l.Password, "password_file", l.PasswordFile)...)
 	if user == "" && (l.hasPassword() || l.Query != "") {
 		ps.Add("user", "is missing: a password or a query needs an account to log in to")
 	}

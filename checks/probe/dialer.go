@@ -71,6 +71,12 @@ func (d dialer) open(ctx context.Context, kind, proto int, to netip.AddrPort, se
 	return f, nil
 }
 
+// Handshake opens one TCP connection to an address, and closes it at once. It uses the source address, device, mark and
+// PROXY protocol of from, and waits until ctx ends. checks.NetFailure explains its error.
+func Handshake(ctx context.Context, from checks.Target, to netip.AddrPort) error {
+	return dialer{from}.handshake(ctx, to)
+}
+
 // handshake opens a TCP connection and closes it. It uses the poller only if it must wait.
 func (d dialer) handshake(ctx context.Context, to netip.AddrPort) error {
 	if d.ProxyProtocol != 0 { // the server would log an error for each connection without a header

@@ -17,9 +17,9 @@ func TestConnectFailures(t *testing.T) {
 		_ = c.(*net.TCPConn).SetLinger(0)
 	}
 	wantStates(t, []state{
-		{"tcp, refused", &tcpOptions{}, closedPort(t), "refused: connection refused"},
+		{"tcp, refused", &tcpOptions{}, checktest.ClosedPort(t), "refused: connection refused"},
 		{"tcp, black hole", &tcpOptions{}, blackHole(t), "timeout: no answer within 300ms (SYN not answered)"},
-		{"http, refused", &httpOptions{}, closedPort(t), "refused: connection refused"},
+		{"http, refused", &httpOptions{}, checktest.ClosedPort(t), "refused: connection refused"},
 		{"http, black hole", &httpOptions{}, blackHole(t), "timeout: no answer within 300ms (SYN not answered)"},
 		{"http, reset", &httpOptions{}, reset, "network: connection reset by the target"},
 	})
@@ -27,7 +27,7 @@ func TestConnectFailures(t *testing.T) {
 
 // A remote target answers after startConnect has returned. Here a full accept queue delays the answer.
 func TestDelayedHandshake(t *testing.T) {
-	listener, to := bound(t)
+	listener, to := checktest.BoundSocket(t)
 	if err := unix.Listen(listener, 0); err != nil {
 		t.Fatal(err)
 	}

@@ -1,9 +1,10 @@
 // Package probe has the check types that probe a target over the network, one file each, and the
 // code that they share: the dialer, and the session, which is one connection and its protocol steps.
+// Check types in other packages use Page, Handshake and ReadSecret.
 //
 // Every probe opens its own connection, directly to the target, from Target.Source if that is set.
 // Host names are resolved at each probe, within its timeout, and their addresses are tried in turn.
-// Responses are limited to 64 KiB, except for an HTTP body, HAProxy's statistics and a fetched file.
+// Responses are limited to 64 KiB, except for an HTTP body and a fetched file.
 //
 // A check must not harm its target: probes back off after a rejected login, and an ldap check binds
 // only with a password.

@@ -39,7 +39,7 @@ type ftpOptions struct {
 }
 
 func (o *ftpOptions) Problems() checks.Problems {
-	ps := eitherKey("password", o.Password, "password_file", o.PasswordFile)
+	ps := EitherKey("password", o.Password, "password_file", o.PasswordFile)
 	for _, setting := range []struct{ key, value string }{
 		{"user", o.User}, {"password", o.Password}, {"directory", o.Directory}, {"file", o.File},
 	} {
@@ -51,7 +51,7 @@ func (o *ftpOptions) Problems() checks.Problems {
 }
 
 func (o *ftpOptions) Prober(t checks.Target) (checks.Prober, error) {
-	password, err := secretOf(o.Password, o.PasswordFile)
+	password, err := ReadSecret(o.Password, o.PasswordFile)
 	if err != nil {
 		return nil, fmt.Errorf("password_file: %w", err)
 	}

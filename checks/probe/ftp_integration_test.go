@@ -8,10 +8,12 @@ import (
 	"strconv"
 	"testing"
 	"time"
+
+	"rhid/checks/checktest"
 )
 
 // startFTP starts vsftpd with anonymous access to dir.
-func startFTP(t *testing.T, port, dir, more string) *server {
+func startFTP(t *testing.T, port, dir, more string) *checktest.Server {
 	t.Helper()
 	conf := filepath.Join(t.TempDir(), "vsftpd.conf")
 	text := "listen=YES\nbackground=NO\nlisten_address=127.0.0.1\nlisten_port=" + port + "\nanonymous_enable=YES\nanon_root=" + dir +
@@ -20,7 +22,7 @@ func startFTP(t *testing.T, port, dir, more string) *server {
 	if err := os.WriteFile(conf, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	return startServer(t, "tcp "+port, "vsftpd", conf)
+	return checktest.StartServer(t, "tcp "+port, "vsftpd", conf)
 }
 
 // The ftp check against vsftpd.
@@ -60,8 +62,8 @@ func TestFTPFailureModes(t *testing.T) {
 			{"healthy, file", file, 7601, "ok: ...fetched 1000 bytes of the file..."},
 			{"healthy, large file", &ftpOptions{File: "/pub/large"}, 7601, "ok: ...fetched " + strconv.Itoa(ftpFileLimit) + " bytes..."},
 			{"healthy, TLS and a file", secure, 7602, "ok: ...fetched 1000 bytes of the file..."},
-			{"black hole for data", file, while{7601, dropped("tcp dport 7690-7699")}, "timeout: ...data connection to port 769..."},
-			{"hung process", login, while{7601, vsftpd.hung}, "timeout: connected, but no reply as greeting within 300ms"},
+			{"black hole for data", file, while{7601, checktest.Dropped("tcp dport 7690-7699")}, "timeout: ...data connection to port 769..."},
+			{"hung process", login, while{7601, vsftpd.Hung}, "timeout: connected, but no reply as greeting within 300ms"},
 			{"wrong password", nobody, 7601, "answer: ...answered 530..."},
 			{"no such directory", &ftpOptions{Directory: "gone"}, 7601,
 				"answer: ...answered 550 \"Failed to change directory.\" to CWD..."},

@@ -16,6 +16,8 @@ import (
 	"google.golang.org/grpc/health"
 	"google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/status"
+
+	"rhid/checks/checktest"
 )
 
 // grpcServer is a real server with the library's own health service, unless
@@ -65,7 +67,7 @@ func TestGRPCFailureModes(t *testing.T) {
 		{"healthy", whole, plain, "ok: ...the server is SERVING..."},
 		{"healthy service", atm, plain, "ok: ...service atm is SERVING..."},
 		{"healthy, TLS", trusting, secure, "ok: ...service atm is SERVING..."},
-		{"refused", whole, closedPort(t), "refused: connection refused"},
+		{"refused", whole, checktest.ClosedPort(t), "refused: connection refused"},
 		{"black hole", whole, blackHole(t), "timeout: no answer within 300ms (SYN not answered)"},
 		{"mute", whole, holds(), "timeout: connected, but no gRPC answer within 300ms"},
 		{"slow", whole, relay(plain, 2*shortLimit, 1<<20), "timeout: connected, but no gRPC answer within 300ms"},

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"rhid/checks"
+	"rhid/checks/checktest"
 )
 
 // The held check against socat and openssl: failures to connect, and the loss of an open connection.
@@ -19,25 +20,25 @@ func TestHeldFailureModes(t *testing.T) {
 		ipCommand(t, "ip link set lo up")
 		good, goodKey := ca.certFiles(t, -time.Hour, 90*day, "held.example")
 		old, oldKey := ca.certFiles(t, -72*time.Hour, -25*time.Hour, "held.example")
-		socat := startServer(t, "tcp 7101", "socat", "TCP4-LISTEN:7101,fork,reuseaddr", "SYSTEM:cat >/dev/null")
-		s1 := startServer(t, "tcp 7102", "openssl", "s_server", "-accept", "7102", "-cert", good, "-key", goodKey, "-quiet")
-		startServer(t, "tcp 7103", "openssl", "s_server", "-accept", "7103", "-cert", old, "-key", oldKey, "-quiet")
+		socat := checktest.StartServer(t, "tcp 7101", "socat", "TCP4-LISTEN:7101,fork,reuseaddr", "SYSTEM:cat >/dev/null")
+		s1 := checktest.StartServer(t, "tcp 7102", "openssl", "s_server", "-accept", "7102", "-cert", good, "-key", goodKey, "-quiet")
+		checktest.StartServer(t, "tcp 7103", "openssl", "s_server", "-accept", "7103", "-cert", old, "-key", oldKey, "-quiet")
 		plain := &heldOptions{}
 		secure := &heldOptions{CAFile: ca.file, ServerName: "held.example", TLS: true}
 		wantStates(t, []state{
 			{"healthy", plain, 7101, "ok: ...connected, and held..."},
 			{"healthy, TLS", secure, 7102, "ok: ...connected, and held..."},
-			{"hung process, TLS", secure, while{7102, s1.hung}, "timeout: ...TLS handshake did not end..."},
+			{"hung process, TLS", secure, while{7102, s1.Hung}, "timeout: ...TLS handshake did not end..."},
 			{"certificate expired", secure, 7103, "tls: certificate expired 25 hours ago"},
 		})
-		startServer(t, "tcp 7106", "socat", "TCP4-LISTEN:7106,fork,reuseaddr", "SYSTEM:cat >/dev/null")
-		killed := func(s *server) func(*testing.T) func() {
-			return func(*testing.T) func() { s.end(); return func() {} }
+		checktest.StartServer(t, "tcp 7106", "socat", "TCP4-LISTEN:7106,fork,reuseaddr", "SYSTEM:cat >/dev/null")
+		killed := func(s *checktest.Server) func(*testing.T) func() {
+			return func(*testing.T) func() { s.End(); return func() {} }
 		}
 		wantBreaks(t, []state{
 			{"process killed", plain, while{7101, killed(socat)}, "network: the held connection broke after ..."},
 			{"process killed, TLS", secure, while{7102, killed(s1)}, "network: the held connection broke after ..."},
-			{"black hole", plain, while{limited{7106, 30 * time.Second}, dropped("tcp dport 7106")}, "timeout: ...the kernel gave up waiting..."},
+			{"black hole", plain, while{limited{7106, 30 * time.Second}, checktest.Dropped("tcp dport 7106")}, "timeout: ...the kernel gave up waiting..."},
 		})
 	})
 }
@@ -57,7 +58,7 @@ func wantBreaks(t *testing.T, states []state) {
 		heal := breaks.makes(t)
 		select {
 		case res := <-broke:
-			wantOutcome(t, res, s.want)
+			checktest.WantOutcome(t, res, s.want)
 			t.Logf("held, %s: told after %s, without a probe", s.name, time.Since(begin).Round(time.Millisecond))
 		case <-time.After(to.Limit):
 			t.Errorf("%s: nothing was told within %s", s.name, to.Limit)
@@ -69,7 +70,7 @@ func wantBreaks(t *testing.T, states []state) {
 // The Runner reports a killed server at once, although the check's interval is 10 s.
 func TestHeldServerKilled(t *testing.T) {
 	const port = 17107
-	s := startServer(t, "tcp 17107", "socat", "TCP4-LISTEN:17107,fork,reuseaddr", "SYSTEM:cat >/dev/null")
+	s := checktest.StartServer(t, "tcp 17107", "socat", "TCP4-LISTEN:17107,fork,reuseaddr", "SYSTEM:cat >/dev/null")
 	p, err := newProber(&heldOptions{}, on(port, 400*time.Millisecond))
 	if err != nil {
 		t.Fatal(err)
@@ -96,7 +97,7 @@ func TestHeldServerKilled(t *testing.T) {
 		}
 	}
 	begin := time.Now()
-	if err := syscall.Kill(-s.cmd.Process.Pid, syscall.SIGKILL); err != nil {
+	if err := syscall.Kill(-s.Cmd.Process.Pid, syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
 	ev := <-r.Events()

@@ -51,7 +51,7 @@ func connect(t *testing.T, h checks.Holder, came chan net.Conn) net.Conn {
 	first := make(chan checks.Result)
 	go func() { first <- h.Probe(t.Context()) }()
 	server := <-came
-	wantOutcome(t, <-first, "ok: connected, and held from now on")
+	checktest.WantOutcome(t, <-first, "ok: connected, and held from now on")
 	return server
 }
 
@@ -118,7 +118,7 @@ func TestHeldRelease(t *testing.T) {
 	if _, err := server.Read(make([]byte, 1)); !errors.Is(err, io.EOF) {
 		t.Errorf("the target reads %v, want the end", err)
 	}
-	wantOutcome(t, probeAfterRelease(t, h, came), "internal: the probe was stopped")
+	checktest.WantOutcome(t, probeAfterRelease(t, h, came), "internal: the probe was stopped")
 	if len(broke) > 0 {
 		t.Errorf("told of its own release: %+v", <-broke)
 	}
@@ -151,10 +151,10 @@ func TestHeldTLS(t *testing.T) {
 	}
 	o := &heldOptions{CAFile: ca.file, ServerName: "held.example", TLS: true}
 	h, _ := heldProber(t, o, serveTLS(-time.Hour, 90*day))
-	wantOutcome(t, h.Probe(t.Context()), "ok: connected, and held from now on")
+	checktest.WantOutcome(t, h.Probe(t.Context()), "ok: connected, and held from now on")
 	wantHeld(t, h)
 	h, _ = heldProber(t, o, serveTLS(-48*time.Hour, -25*time.Hour))
-	wantOutcome(t, h.Probe(t.Context()), "tls: certificate expired 25 hours ago")
-	h, _ = heldProber(t, o, targetOf(closedPort(t), probeLimit))
-	wantOutcome(t, h.Probe(t.Context()), "refused: connection refused")
+	checktest.WantOutcome(t, h.Probe(t.Context()), "tls: certificate expired 25 hours ago")
+	h, _ = heldProber(t, o, targetOf(checktest.ClosedPort(t), probeLimit))
+	checktest.WantOutcome(t, h.Probe(t.Context()), "refused: connection refused")
 }

@@ -108,7 +108,7 @@ func TestHTTPBadServers(t *testing.T) {
 			"answer: more than 8 interim answers (HTTP status 1xx)"},
 		{"body breaks off", fine, halfCloses("HTTP/1.1 200 OK\r\nContent-Length: 10\r\n\r\nUP"),
 			`answer: the body broke off after 2 bytes and does not match "fine"`},
-		{"refused", fine, closedPort(t), "refused: connection refused"},
+		{"refused", fine, checktest.ClosedPort(t), "refused: connection refused"},
 		{"black hole", fine, blackHole(t), "timeout: no answer within 300ms (SYN not answered)"},
 	})
 }

@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"rhid/checks"
+	"rhid/checks/checktest"
 )
 
 // authority issues certificates for one test.
@@ -125,7 +126,7 @@ func TestCertFailureNotYetValid(t *testing.T) {
 	now := time.Date(2026, 11, 1, 12, 0, 0, 0, time.UTC)
 	c := &x509.Certificate{NotBefore: now.Add(5 * time.Hour), NotAfter: now.Add(time.Hour * 50)}
 	f := (&session{}).handshakeFailure(x509.CertificateInvalidError{Cert: c, Reason: x509.Expired}, "x", now)
-	wantOutcome(t, f.Result(""), "tls: certificate is not valid before 2026-11-01 17:00 UTC (in 5 hours)")
+	checktest.WantOutcome(t, f.Result(""), "tls: certificate is not valid before 2026-11-01 17:00 UTC (in 5 hours)")
 }
 
 func TestHTTPSClientCertificate(t *testing.T) {
@@ -143,10 +144,10 @@ func TestHTTPSClientCertificate(t *testing.T) {
 	}
 	o := httpsOptions{CAFile: ours.file, ServerName: "atm.example",
 		CertFile: writePEM(t, "CERTIFICATE", client.Certificate[0]), KeyFile: writePEM(t, "PRIVATE KEY", der)}
-	wantOutcome(t, probeOnce(t, &o, to), "ok: HTTP status 200")
+	checktest.WantOutcome(t, probeOnce(t, &o, to), "ok: HTTP status 200")
 	o.CertFile = ""
 	o.KeyFile = ""
-	wantOutcome(t, probeOnce(t, &o, to), "tls: the target refused the TLS connection: certificate required")
+	checktest.WantOutcome(t, probeOnce(t, &o, to), "tls: the target refused the TLS connection: certificate required")
 }
 
 func TestHTTPSNoHandshake(t *testing.T) {

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/net/ipv6"
 
 	"rhid/checks"
+	"rhid/checks/checktest"
 )
 
 // With permission to send echo requests, the loopback address must answer them. Without it, the result
@@ -36,7 +37,7 @@ func TestICMPLoopback(t *testing.T) {
 			tt.to.Limit = probeLimit
 			res := probeOnce(t, &tt.opts, tt.to)
 			if !mayPing(t) {
-				wantOutcome(t, res, "internal: this host does not let rhid send ICMP echo requests: "+
+				checktest.WantOutcome(t, res, "internal: this host does not let rhid send ICMP echo requests: "+
 					"it needs CAP_NET_RAW, or its group within net.ipv4.ping_group_range")
 				return
 			}
@@ -88,7 +89,7 @@ func TestICMPEvaluation(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			p := &icmpProbe{dialer: dialer{checks.Target{Limit: 800 * ms}}, icmpOptions: tt.opts}
 			res := p.evaluate(context.Background(), &echoes{n: tt.back, total: tt.total})
-			wantOutcome(t, res, tt.want)
+			checktest.WantOutcome(t, res, tt.want)
 		})
 	}
 }

@@ -45,7 +45,7 @@ type ldapOptions struct {
 
 func (o *ldapOptions) Problems() checks.Problems {
 	ps := o.optionalTLSProblems(o.expiryWarning, o.overTLS(), "tls: starttls or ldaps")
-	ps = append(ps, eitherKey("password", o.Password, "password_file", o.PasswordFile)...)
+	ps = append(ps, EitherKey("password", o.Password, "password_file", o.PasswordFile)...)
 	switch secret := o.Password != "" || o.PasswordFile != ""; {
 	case o.BindDN != "" && !secret:
 		ps.Add("bind_dn", "needs password or password_file: a bind without one proves nothing (RFC 4513, 5.1.2)")
@@ -71,7 +71,7 @@ func (o *ldapOptions) overTLS() bool { return o.TLS == "starttls" || o.TLS == "l
 
 // Prober returns the prober for one target. It reads the password file, so a reload picks up a new password.
 func (o *ldapOptions) Prober(t checks.Target) (checks.Prober, error) {
-	password, err := secretOf(o.Password, o.PasswordFile)
+	password, err := ReadSecret(o.Password, o.PasswordFile)
 	if err != nil {
 		return nil, fmt.Errorf("password_file: %w", err)
 	}

@@ -16,7 +16,7 @@ import (
 
 // startSlapd creates a directory with one entry, dc=bank, and starts its server for plain LDAP and ldaps.
 // more has additional configuration lines.
-func startSlapd(t *testing.T, cert tls.Certificate, plain, secure int, more ...string) *server {
+func startSlapd(t *testing.T, cert tls.Certificate, plain, secure int, more ...string) *checktest.Server {
 	t.Helper()
 	dir := checktest.OwnedDir(t, "root")
 	writeKeyPair(t, "root", dir, cert)
@@ -35,7 +35,7 @@ func startSlapd(t *testing.T, cert tls.Certificate, plain, secure int, more ...s
 	checktest.Keep(t, "root", entry, "dn: dc=bank\nobjectClass: dcObject\nobjectClass: organization\ndc: bank\no: Bank\n")
 	checktest.Command(t, "slapadd", "-f", conf, "-l", entry)
 	urls := fmt.Sprintf("ldap://127.0.0.1:%d/ ldaps://127.0.0.1:%d/", plain, secure)
-	return startServer(t, fmt.Sprint("tcp ", plain, " ", secure), "slapd", "-h", urls, "-f", conf, "-d", "0")
+	return checktest.StartServer(t, fmt.Sprint("tcp ", plain, " ", secure), "slapd", "-h", urls, "-f", conf, "-d", "0")
 }
 
 func TestLDAPFailureModes(t *testing.T) {
@@ -61,10 +61,10 @@ func TestLDAPFailureModes(t *testing.T) {
 			{"healthy, bind", binds, 389, "ok: the server accepted the bind"},
 			{"healthy, StartTLS", starts, 389, "ok: the server showed the root DSE"},
 			{"healthy, ldaps and bind", ldaps, 636, "ok: the server showed dc=bank"},
-			{"hung process", rootDSE, while{389, dir.hung},
+			{"hung process", rootDSE, while{389, dir.Hung},
 				"timeout: connected, but no answer to the search for the root DSE within 300ms"},
-			{"hung process, StartTLS", starts, while{389, dir.hung}, "timeout: connected, but no StartTLS answer within 300ms"},
-			{"hung process, ldaps", ldaps, while{636, dir.hung}, "timeout: ...the TLS handshake did not end within 300ms..."},
+			{"hung process, StartTLS", starts, while{389, dir.Hung}, "timeout: connected, but no StartTLS answer within 300ms"},
+			{"hung process, ldaps", ldaps, while{636, dir.Hung}, "timeout: ...the TLS handshake did not end within 300ms..."},
 			{"wrong password", &ldapOptions{BindDN: "cn=admin,dc=bank", Password: "secret"}, 389,
 				"answer: ...the server refused the bind: invalid credentials (49)..."},
 			{"no such entry", &ldapOptions{Base: "ou=atm,dc=bank"}, 389, "answer: ...no such object (32)..."},

@@ -9,6 +9,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"rhid/checks"
+	"rhid/checks/checktest"
+	"rhid/checks/host"
 )
 
 // A process that is out of descriptors reports blind results, and blames no target.
@@ -53,7 +55,7 @@ func TestNoDescriptorsLeft(t *testing.T) {
 		if !res.Blind {
 			t.Errorf("%+v counts as a failure of the target", res)
 		}
-		wantOutcome(t, res, "internal: this process has no file descriptor left (EMFILE)")
+		checktest.WantOutcome(t, res, "internal: this process has no file descriptor left (EMFILE)")
 	}
 }
 
@@ -82,4 +84,9 @@ func TestLimitText(t *testing.T) {
 	if got := a.Within(); got != "the timeout" {
 		t.Errorf("%q, want the timeout", got)
 	}
+}
+
+// optionsOf creates the options of a type of package host.
+func optionsOf(name string, fields map[string]any) checks.Options {
+	return checktest.OptionsOf(host.Types(), name, fields)
 }

@@ -44,7 +44,7 @@ func (o *mysqlOptions) Warning() string {
 }
 
 func (o *mysqlOptions) Prober(t checks.Target) (checks.Prober, error) {
-	password, err := secretOf(o.Password, o.PasswordFile)
+	password, err := ReadSecret(o.Password, o.PasswordFile)
 	if err != nil {
 		return nil, fmt.Errorf("password_file: %w", err)
 	}

@@ -28,7 +28,7 @@ func startMySQL8(t *testing.T) (admin *sql.DB) {
 	checktest.Keep(t, "root", filepath.Join(dir, "init.sql"), "CREATE USER monitor IDENTIFIED BY 'right', stale IDENTIFIED BY 'right';\n")
 	checktest.Keep(t, "root", filepath.Join(dir, "hosts"), "127.0.0.1 localhost\n10.1.1.1 near.example\n")
 	args = append([]string{"--mount", "sh", "-c", `mount --bind "$0" /etc/hosts && exec "$@"`, dir + "/hosts", mysqld}, args...)
-	startServer(t, "tcp 3306", "unshare", append(args, "--socket="+dir+"/sock", "--mysqlx=off", "--bind-address=10.1.1.1",
+	checktest.StartServer(t, "tcp 3306", "unshare", append(args, "--socket="+dir+"/sock", "--mysqlx=off", "--bind-address=10.1.1.1",
 		"--init-file="+dir+"/init.sql", "--plugin-load-add=connection_control.so")...)
 	admin, err := sql.Open("mysql", "root@unix("+dir+"/sock)/")
 	if err != nil {
@@ -48,9 +48,9 @@ func TestMySQL8CompletesHandshakes(t *testing.T) {
 		target := checks.Target{Host: "10.1.1.1", Port: 3306, Limit: probeLimit}
 		for i := range 40 {
 			o := &mysqlOptions{User: fmt.Sprint("unknown", i), TLS: i%2 == 0, SkipVerify: i%2 == 0}
-			wantOutcome(t, probeOnce(t, o, target), "answer: the server refused: ...")
+			checktest.WantOutcome(t, probeOnce(t, o, target), "answer: the server refused: ...")
 		}
-		wantOutcome(t, probeOnce(t, &mysqlOptions{TLS: true}, target), "tls: certificate ...")
+		checktest.WantOutcome(t, probeOnce(t, &mysqlOptions{TLS: true}, target), "tls: certificate ...")
 		var aborted int
 		err := admin.QueryRowContext(t.Context(), "SELECT SUM(count_handshake_errors) FROM performance_schema.host_cache").Scan(&aborted)
 		if err != nil || aborted != 0 {

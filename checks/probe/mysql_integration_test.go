@@ -15,7 +15,7 @@ import (
 
 // startMariaDB makes a database with the account nobody@% and starts its server
 // on port 3306.
-func startMariaDB(t *testing.T, dir string, args ...string) *server {
+func startMariaDB(t *testing.T, dir string, args ...string) *checktest.Server {
 	t.Helper()
 	const user = "mysql"
 	data := filepath.Join(dir, "data")
@@ -25,7 +25,7 @@ func startMariaDB(t *testing.T, dir string, args ...string) *server {
 	// The server counts failed handshakes only for hosts that have a name.
 	hosts := filepath.Join(dir, "hosts")
 	checktest.Keep(t, user, hosts, "127.0.0.1 localhost\n10.1.1.1 near.example\n10.1.1.2 far.example\n")
-	return startServer(t, "tcp 3306", "unshare", append([]string{
+	return checktest.StartServer(t, "tcp 3306", "unshare", append([]string{
 		"--mount", "sh", "-c", `mount --bind "$0" /etc/hosts && exec "$@"`, hosts, "mariadbd",
 		"--no-defaults", "--datadir=" + data, "--user=" + user, "--socket=" + filepath.Join(dir, "sock"),
 		"--bind-address=0.0.0.0", "--init-file=" + filepath.Join(dir, "init.sql"), "--max-connections=10", "--max-connect-errors=3",
@@ -72,7 +72,7 @@ func wantRepeatedly(t *testing.T, o checks.Options, to checks.Target, want strin
 	t.Helper()
 	p := mustProber(t, o, to)
 	for range 12 {
-		wantOutcome(t, checktest.ProbeWithin(t, p, to.Limit), want)
+		checktest.WantOutcome(t, checktest.ProbeWithin(t, p, to.Limit), want)
 	}
 }
 
@@ -86,7 +86,7 @@ func TestMySQLWithoutTLSDoesNotBlockHost(t *testing.T) {
 		checktest.Eventually(t, "the server is up", func() bool { return probeOnce(t, o, to).OK })
 		o.TLS = true
 		wantRepeatedly(t, o, to, "tls: the server does not offer TLS")
-		wantOutcome(t, probeOnce(t, mysqlLogin("x", "", ""), to), "ok: the server accepts connections")
+		checktest.WantOutcome(t, probeOnce(t, mysqlLogin("x", "", ""), to), "ok: the server accepts connections")
 	})
 }
 
@@ -135,7 +135,7 @@ func TestMySQLFailureModes(t *testing.T) {
 			{"healthy, login taken", &mysqlOptions{User: "root"}, 3306, "ok: the server accepts connections"},
 			{"certificate ends soon", warningEarly(secure), 3306, warnedEarly},
 			{"healthy, TLS", secure, 3306, "ok: the server accepts connections, and refused this login: Access denied..."},
-			{"hung process", plain, while{3306, db.hung}, "timeout: connected, but no MySQL greeting within 300ms"},
+			{"hung process", plain, while{3306, db.Hung}, "timeout: connected, but no MySQL greeting within 300ms"},
 			{"login refused", &mysqlOptions{User: "atm"}, 3306, "answer: ...Access denied for user 'atm'@..."},
 			{"host not allowed, no user", plain, foreign, "ok: ...is not allowed to connect..."},
 			{"host not allowed", mysqlLogin("x", "", ""), foreign, "answer: ...is not allowed to connect..."},

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"rhid/checks"
+	"rhid/checks/checktest"
 	"rhid/internal/test/lab"
 )
 
@@ -48,7 +49,7 @@ func TestICMPSockets(t *testing.T) {
 			setSysctl(t, "net.ipv4.icmp_echo_ignore_all", "1")
 			begin := time.Now()
 			res := probeOnce(t, &icmpOptions{Count: 3, Spacing: 50 * time.Millisecond}, checks.Target{Host: "127.0.0.1", Limit: shortLimit})
-			wantOutcome(t, res, "timeout: no answer within 300ms (0 of 3 echo requests answered)")
+			checktest.WantOutcome(t, res, "timeout: no answer within 300ms (0 of 3 echo requests answered)")
 			if d := time.Since(begin); d < shortLimit {
 				t.Errorf("gave up after %s", d)
 			}

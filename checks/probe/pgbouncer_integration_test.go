@@ -28,7 +28,7 @@ unix_socket_dir =
 auth_file = %s
 %s
 `, port, users, settings))
-	startServer(t, fmt.Sprint("tcp ", port), "pgbouncer", "-u", user, conf)
+	checktest.StartServer(t, fmt.Sprint("tcp ", port), "pgbouncer", "-u", user, conf)
 }
 
 func TestPgBouncer(t *testing.T) {

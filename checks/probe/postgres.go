@@ -92,7 +92,7 @@ func (o *postgresOptions) driverConfig() (*pgconn.Config, error) {
 	if err != nil {
 		return nil, fmt.Errorf("configure the PostgreSQL client: %w", err)
 	}
-	if cfg.Password, err = secretOf(o.Password, o.PasswordFile); err != nil {
+	if cfg.Password, err = ReadSecret(o.Password, o.PasswordFile); err != nil {
 		return nil, fmt.Errorf("password_file: %w", err)
 	}
 	if !o.hasPassword() {

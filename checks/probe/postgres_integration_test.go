@@ -43,7 +43,7 @@ func debianPostgres(t *testing.T) string {
 }
 
 // startPostgres makes a database and starts its server on port 5432.
-func startPostgres(t *testing.T, cert tls.Certificate) (s *server, data string) {
+func startPostgres(t *testing.T, cert tls.Certificate) (s *checktest.Server, data string) {
 	t.Helper()
 	const user = "postgres"
 	bin := debianPostgres(t)
@@ -55,7 +55,7 @@ func startPostgres(t *testing.T, cert tls.Certificate) (s *server, data string) 
 	checktest.Keep(t, user, filepath.Join(data, "pg_hba.conf"), strings.Join([]string{
 		"host all postgres 127.0.0.1/32 trust", "host all blocked 127.0.0.1/32 reject", "host all all 127.0.0.1/32 scram-sha-256", "",
 	}, "\n"))
-	s = startServer(t, "tcp 5432", "setpriv", append(as, filepath.Join(bin, "postgres"), "-D", data, "-k", dir,
+	s = checktest.StartServer(t, "tcp 5432", "setpriv", append(as, filepath.Join(bin, "postgres"), "-D", data, "-k", dir,
 		"-c", "listen_addresses=127.0.0.1", "-c", "fsync=off", "-c", "max_connections=5", "-c", "superuser_reserved_connections=0",
 		"-c", "max_wal_senders=0", "-c", "ssl=on")...)
 	return s, data
@@ -145,7 +145,7 @@ func TestPostgresFailureModes(t *testing.T) {
 		checktest.Eventually(t, "the server is up", func() bool { return probeOnce(t, plain, on(5432, probeLimit)).OK })
 		expire := func(t *testing.T) func() {
 			writeKeyPair(t, "postgres", data, expired)
-			if err := db.cmd.Process.Signal(syscall.SIGHUP); err != nil {
+			if err := db.Cmd.Process.Signal(syscall.SIGHUP); err != nil {
 				t.Error(err)
 			}
 			checktest.Eventually(t, "the other certificate is in use", func() bool { return !probeOnce(t, secure, on(5432, probeLimit)).OK })
@@ -160,7 +160,7 @@ func TestPostgresFailureModes(t *testing.T) {
 		}
 		stopping := func(t *testing.T) func() {
 			heal := loggedIn(t, 1)
-			if err := db.cmd.Process.Signal(syscall.SIGTERM); err != nil { // waits for the session to end
+			if err := db.Cmd.Process.Signal(syscall.SIGTERM); err != nil { // waits for the session to end
 				t.Error(err)
 			}
 			checktest.Eventually(t, "the server stops", func() bool { return !probeOnce(t, plain, on(5432, probeLimit)).OK })
@@ -170,7 +170,7 @@ func TestPostgresFailureModes(t *testing.T) {
 			{"healthy", plain, 5432, "ok: the server accepts connections"},
 			{"healthy, no password asked", &postgresOptions{User: "postgres"}, 5432, "ok: the server accepts connections"},
 			{"healthy, TLS", secure, 5432, "ok: the server accepts connections"},
-			{"hung process", plain, while{5432, db.hung}, "timeout: connected, but no PostgreSQL answer within 300ms"},
+			{"hung process", plain, while{5432, db.Hung}, "timeout: connected, but no PostgreSQL answer within 300ms"},
 			{"too many connections", plain, while{5432, full}, "answer: ...too many clients already (53300)..."},
 			{"login refused", &postgresOptions{User: "blocked"}, 5432, "answer: ...pg_hba.conf rejects connection..."},
 			{"no such database", &postgresOptions{User: "postgres", Database: "atm"}, 5432, "answer: ...does not exist (3D000)"},

@@ -48,7 +48,7 @@ func (o *radiusOptions) Problems() checks.Problems {
 	if o.Secret == "" && o.SecretFile == "" {
 		ps.Add("secret", "is missing; use secret or secret_file")
 	}
-	ps = append(ps, eitherKey("secret", o.Secret, "secret_file", o.SecretFile)...)
+	ps = append(ps, EitherKey("secret", o.Secret, "secret_file", o.SecretFile)...)
 	if o.Request == "status" {
 		ps = append(ps, o.statusProblems()...)
 	} else if o.User == "" {
@@ -62,7 +62,7 @@ func (o *radiusOptions) Problems() checks.Problems {
 	if len(o.Password) > radiusMaxPassword {
 		ps.Add("password", "is longer than the %d bytes that RADIUS allows", radiusMaxPassword)
 	}
-	return append(ps, eitherKey("password", o.Password, "password_file", o.PasswordFile)...)
+	return append(ps, EitherKey("password", o.Password, "password_file", o.PasswordFile)...)
 }
 
 // statusProblems rejects the settings that make no sense with request: status.
@@ -90,11 +90,11 @@ func (o *radiusOptions) Warning() string {
 // Prober returns the prober for one target. It reads the secret and password files, so a reload picks up new
 // values.
 func (o *radiusOptions) Prober(t checks.Target) (checks.Prober, error) {
-	secret, err := secretOf(o.Secret, o.SecretFile)
+	secret, err := ReadSecret(o.Secret, o.SecretFile)
 	if err != nil {
 		return nil, fmt.Errorf("secret_file: %w", err)
 	}
-	password, err := secretOf(o.Password, o.PasswordFile)
+	password, err := ReadSecret(o.Password, o.PasswordFile)
 	if err != nil {
 		return nil, fmt.Errorf("password_file: %w", err)
 	}

@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"rhid/checks/checktest"
 )
 
 // freeradiusConf is a complete server. Every user has the password let-me-in, except that user long has a
@@ -107,7 +109,7 @@ func TestRADIUSFailureModes(t *testing.T) {
 		if err := os.WriteFile(filepath.Join(dir, "radiusd.conf"), []byte(strings.ReplaceAll(freeradiusConf, "DIR", dir)), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		server := startServer(t, "udp 7401", "freeradius", "-f", "-l", "stdout", "-d", dir, "-n", "radiusd", "-D", "/usr/share/freeradius")
+		server := checktest.StartServer(t, "udp 7401", "freeradius", "-f", "-l", "stdout", "-d", dir, "-n", "radiusd", "-D", "/usr/share/freeradius")
 		secret := filepath.Join(dir, "secret")
 		if err := os.WriteFile(secret, []byte("testing123\n"), 0o600); err != nil {
 			t.Fatal(err)
@@ -137,7 +139,7 @@ func TestRADIUSFailureModes(t *testing.T) {
 				`ok: ...answered Access-Reject ("account locked")...`},
 			{"healthy, any decision", as("other", "let-me-in", func(o *radiusOptions) { o.Expect = "any" }), 7401,
 				"ok: ...answered Access-Challenge..."},
-			{"hung process", status, while{7401, server.hung}, "timeout: ...no answer within 300ms..."},
+			{"hung process", status, while{7401, server.Hung}, "timeout: ...no answer within 300ms..."},
 			{"slow (1 s)", as("slow", "let-me-in", nil), 7401, "timeout: ...no answer within 300ms..."},
 			{"wrong secret", alien, 7401, "timeout: ...silently discards requests from an unknown client or with a wrong secret..."},
 			{"unknown host", pap, stranger, "timeout: ...silently discards requests from an unknown client..."},

@@ -12,6 +12,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"rhid/checks/checktest"
 )
 
 func fromHex(t testing.TB, s string) []byte {
@@ -133,7 +135,7 @@ func TestRADIUSWaitsForTheRealAnswer(t *testing.T) {
 		}
 	}()
 	res := probeOnce(t, &radiusOptions{Secret: "s", User: "u"}, targetOf(addrPort(t, pc.LocalAddr()), probeLimit))
-	wantOutcome(t, res, `ok: answered Access-Accept ("from who has s")`)
+	checktest.WantOutcome(t, res, `ok: answered Access-Accept ("from who has s")`)
 }
 
 func TestRADIUSSecretFiles(t *testing.T) {
@@ -147,7 +149,7 @@ func TestRADIUSSecretFiles(t *testing.T) {
 	}
 	o := &radiusOptions{SecretFile: file("secret", "s\n"), User: "u", PasswordFile: file("password", "p3nguin\n")}
 	to := targetOf(serveUDP(t, "127.0.0.1:0", func(b []byte) []byte { return radiusAnswer(b, radiusAccessAccept, "s", true, "") }), probeLimit)
-	wantOutcome(t, probeOnce(t, o, to), "ok: answered Access-Accept")
+	checktest.WantOutcome(t, probeOnce(t, o, to), "ok: answered Access-Accept")
 	for want, o := range map[string]*radiusOptions{
 		"secret_file: ":         {SecretFile: dir + "/none", User: "u"},
 		"password_file: ":       {Secret: "s", User: "u", PasswordFile: dir + "/none"},

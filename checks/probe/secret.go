@@ -7,17 +7,17 @@ import (
 	"rhid/internal/sys/textfile"
 )
 
-// eitherKey rejects setting two keys that replace each other, such as password and password_file.
-func eitherKey(key, value, otherKey, otherValue string) checks.Problems {
+// EitherKey rejects setting two keys that replace each other, such as password and password_file.
+func EitherKey(key, value, otherKey, otherValue string) checks.Problems {
 	if value != "" && otherValue != "" {
 		return checks.Problems{{Key: otherKey, Msg: "cannot be combined with " + key + "; use one of them"}}
 	}
 	return nil
 }
 
-// secretOf returns the first line of file if that is set, and otherwise the inline secret. Errors never
+// ReadSecret returns the first line of file if that is set, and otherwise the inline secret. Errors never
 // contain the secret.
-func secretOf(inline, file string) (string, error) {
+func ReadSecret(inline, file string) (string, error) {
 	if file == "" {
 		return inline, nil
 	}

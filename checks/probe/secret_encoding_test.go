@@ -12,7 +12,7 @@ func TestSecretFileSavedOnWindows(t *testing.T) {
 		if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if got, err := secretOf("", path); got != "pw" {
+		if got, err := ReadSecret("", path); got != "pw" {
 			t.Errorf("%q: got %q, %v", content, got, err)
 		}
 	}

@@ -28,7 +28,7 @@ func TestSecretOf(t *testing.T) {
 		if tt.file != "" {
 			tt.file = filepath.Join(dir, tt.file)
 		}
-		got, err := secretOf(tt.inline, tt.file)
+		got, err := ReadSecret(tt.inline, tt.file)
 		if got != tt.want || (err != nil) != (tt.fails != "") || (err != nil && !strings.Contains(err.Error(), tt.fails)) {
 			t.Errorf("%q %q: %q, %v; want %q, %s", tt.inline, tt.file, got, err, tt.want, tt.fails)
 		}

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"rhid/checks/checktest"
 )
 
 // eximConf listens on 7501 without TLS, on 7502 with STARTTLS, on 7503 with an expired certificate, and on
@@ -51,7 +53,7 @@ func TestSMTPFailureModes(t *testing.T) {
 		if err := os.Chmod(dir, 0o777); err != nil {
 			t.Fatal(err)
 		}
-		exim := startServer(t, "tcp 7501 7502 7503 7504", "exim4", "-bdf", "-C", conf)
+		exim := checktest.StartServer(t, "tcp 7501 7502 7503 7504", "exim4", "-bdf", "-C", conf)
 		plain := &smtpOptions{Helo: "probe.example"}
 		starttls := &smtpOptions{CAFile: ca.file, ServerName: "mail.example", TLS: "starttls"}
 		misnamed := &smtpOptions{CAFile: ca.file, ServerName: "shop.example", TLS: "starttls"}
@@ -60,7 +62,7 @@ func TestSMTPFailureModes(t *testing.T) {
 			{"healthy", plain, 7501, `ok: ...greeted as "mail.example ESMTP...`},
 			{"healthy, STARTTLS", starttls, 7502, "ok: ...greeted as..."},
 			{"healthy, TLS", implicit, 7504, "ok: ...greeted as..."},
-			{"hung process", plain, while{7501, exim.hung}, "timeout: connected, but no reply as greeting within 300ms"},
+			{"hung process", plain, while{7501, exim.Hung}, "timeout: connected, but no reply as greeting within 300ms"},
 			{"certificate ends soon, STARTTLS", warningEarly(starttls), 7502, warnedEarly},
 			{"certificate ends soon, TLS", warningEarly(implicit), 7504, warnedEarly},
 			{"no STARTTLS", starttls, 7501, "tls: ...does not offer STARTTLS..."},

@@ -2,11 +2,8 @@ package probe
 
 import (
 	"cmp"
-	"fmt"
 	"net"
 	"net/netip"
-	"reflect"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -48,36 +45,10 @@ func addrPort(t *testing.T, a net.Addr) netip.AddrPort {
 	return ap
 }
 
-// closedPort returns a loopback port without a listener. It stays bound until the test ends, so that no
-// other process takes it.
-func closedPort(t *testing.T) netip.AddrPort {
-	t.Helper()
-	_, at := bound(t)
-	return at
-}
-
-func bound(t *testing.T) (fd int, at netip.AddrPort) {
-	t.Helper()
-	fd, err := unix.Socket(unix.AF_INET, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { unix.Close(fd) })
-	local := [4]byte{127, 0, 0, 1}
-	if err := unix.Bind(fd, &unix.SockaddrInet4{Addr: local}); err != nil {
-		t.Fatal(err)
-	}
-	sa, err := unix.Getsockname(fd)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return fd, netip.AddrPortFrom(netip.AddrFrom4(local), uint16(sa.(*unix.SockaddrInet4).Port))
-}
-
 // blackHole returns a port that does not answer a SYN, because its accept queue is full.
 func blackHole(t *testing.T) netip.AddrPort {
 	t.Helper()
-	fd, to := bound(t)
+	fd, to := checktest.BoundSocket(t)
 	if err := unix.Listen(fd, 0); err != nil {
 		t.Fatal(err)
 	}
@@ -146,8 +117,8 @@ func wantStates(t *testing.T, states []state) {
 		}
 		res := probeOnce(t, s.opts, place(t, at, limit))
 		heal()
-		if !matches(res, s.want) {
-			t.Errorf("%s:\n%s, want\n%s", s.name, resultText(res), s.want)
+		if !checktest.Matches(res, s.want) {
+			t.Errorf("%s:\n%s, want\n%s", s.name, checktest.ResultText(res), s.want)
 		}
 	}
 }
@@ -178,61 +149,7 @@ func on(port uint16, limit time.Duration) checks.Target {
 	return checks.Target{Host: "127.0.0.1", Port: port, Limit: limit}
 }
 
-// resultText formats a result as "ok: detail", "degraded: detail" or "cause: detail".
-func resultText(res checks.Result) string {
-	word := string(res.Cause)
-	if res.OK {
-		word += map[bool]string{false: "ok", true: "degraded"}[res.Degraded]
-	}
-	return word + ": " + res.Detail
-}
-
-// matches compares a result with a pattern in which ... matches any text.
-func matches(res checks.Result, want string) bool {
-	got := resultText(res)
-	parts := strings.Split(want, "...")
-	if !strings.HasPrefix(got, parts[0]) || !strings.HasSuffix(got, parts[len(parts)-1]) {
-		return false
-	}
-	for _, part := range parts {
-		_, rest, found := strings.Cut(got, part)
-		if !found {
-			return false
-		}
-		got = rest
-	}
-	return len(parts) > 1 || got == ""
-}
-
-func wantOutcome(t *testing.T, res checks.Result, want string) {
-	t.Helper()
-	if !matches(res, want) {
-		t.Errorf("%s, want\n%s", resultText(res), want)
-	}
-}
-
-// typeOfOptions returns the check type of o.
-func typeOfOptions(o checks.Options) checks.Type {
-	for _, typ := range append(Types(), host.Types()...) {
-		if reflect.TypeOf(typ.New()) == reflect.TypeOf(o) {
-			return typ
-		}
-	}
-	panic(fmt.Sprintf("%T are the options of no type", o))
-}
-
 // newProber creates a prober through Type.NewProber, as the daemon does.
 func newProber(o checks.Options, to checks.Target) (checks.Prober, error) {
-	return typeOfOptions(o).NewProber(o, to, checks.Common{})
-}
-
-// optionsOf creates the options of a type, including those of package host, with the given fields set.
-func optionsOf(name string, fields map[string]any) checks.Options {
-	types := append(Types(), host.Types()...)
-	i := slices.IndexFunc(types, func(typ checks.Type) bool { return typ.Name == name })
-	o := types[i].New()
-	for field, value := range fields {
-		reflect.ValueOf(o).Elem().FieldByName(field).Set(reflect.ValueOf(value))
-	}
-	return o
+	return checktest.TypeOf(append(Types(), host.Types()...), o).NewProber(o, to, checks.Common{})
 }

@@ -37,8 +37,8 @@ const (
 )
 
 func (o *tcpOptions) Problems() checks.Problems {
-	ps := eitherKey("send", o.Send, "send_hex", o.SendHex)
-	ps = append(ps, eitherKey("expect", o.Expect, "expect_hex", o.ExpectHex)...)
+	ps := EitherKey("send", o.Send, "send_hex", o.SendHex)
+	ps = append(ps, EitherKey("expect", o.Expect, "expect_hex", o.ExpectHex)...)
 	if _, err := unhex(o.SendHex); err != nil {
 		ps.Add("send_hex", "%v", err)
 	}

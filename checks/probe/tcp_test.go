@@ -62,7 +62,7 @@ func TestConnections(t *testing.T) {
 	}
 	defer taken.Close()
 	wantStates(t, []state{
-		{"refused", x, closedPort(t), "refused: connection refused"},
+		{"refused", x, checktest.ClosedPort(t), "refused: connection refused"},
 		{"refused, UDP", datagram, addrPort(t, taken.LocalAddr()),
 			"refused: port closed: the target says that nothing listens there (ICMP port unreachable)"},
 		{"black hole", x, blackHole(t), "timeout: no answer within 300ms (SYN not answered)"},
@@ -71,9 +71,9 @@ func TestConnections(t *testing.T) {
 		{"source, IPv6", x, from("::1", serve(t, "[::1]:0", note)), "ok: answered as expected"},
 		{"source, IPv6, UDP", datagram, from("::1", serveUDP(t, "[::1]:0", answer("x"))), "ok: answered as expected"},
 		{"source and name", x, named, "ok: answered as expected"},
-		{"source elsewhere", x, from("192.0.2.77", closedPort(t)),
+		{"source elsewhere", x, from("192.0.2.77", checktest.ClosedPort(t)),
 			"internal: source address 192.0.2.77 is not on this host, or it has no free port left"},
-		{"source elsewhere, UDP", datagram, from("192.0.2.77", closedPort(t)),
+		{"source elsewhere, UDP", datagram, from("192.0.2.77", checktest.ClosedPort(t)),
 			"internal: source address 192.0.2.77 is not on this host, or it has no free port left"},
 	})
 	for _, o := range []checks.Options{x, &httpOptions{}, &icmpOptions{}, datagram} {
@@ -92,7 +92,7 @@ func TestStopped(t *testing.T) {
 		ctx, cancel := context.WithCancel(context.Background())
 		time.AfterFunc(20*time.Millisecond, cancel)
 		res := p.Probe(ctx)
-		wantOutcome(t, res, "internal: the probe was stopped")
+		checktest.WantOutcome(t, res, "internal: the probe was stopped")
 		if time.Duration(res.Took) > probeLimit/2 {
 			t.Errorf("took %s to stop", res.Took)
 		}
@@ -127,7 +127,7 @@ func TestErrnoFailure(t *testing.T) {
 
 func TestTCPLeavesNothingOpen(t *testing.T) {
 	up := serve(t, "127.0.0.1:0", holds("no"))
-	down := closedPort(t)
+	down := checktest.ClosedPort(t)
 	probes := []struct {
 		o  checks.Options
 		to netip.AddrPort

@@ -15,9 +15,9 @@ func TestTLSFailureModes(t *testing.T) {
 	ca, other := newAuthority(t, "ours"), newAuthority(t, "theirs")
 	inNamespace(t, func(t *testing.T) {
 		ipCommand(t, "ip link set lo up")
-		serve := func(port string, from, to time.Duration, more ...string) *server {
+		serve := func(port string, from, to time.Duration, more ...string) *checktest.Server {
 			cert, key := ca.certFiles(t, from, to, "web.example")
-			return startServer(t, "tcp "+port, "openssl",
+			return checktest.StartServer(t, "tcp "+port, "openssl",
 				append([]string{"s_server", "-accept", port, "-cert", cert, "-key", key, "-quiet"}, more...)...)
 		}
 		good := serve("7201", -time.Hour, 90*day+time.Hour)
@@ -31,7 +31,7 @@ func TestTLSFailureModes(t *testing.T) {
 		negative := filepath.Join(t.TempDir(), "negative.pem")
 		checktest.Command(t, "openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
 			"-days", "90", "-subj", "/CN=appliance", "-set_serial", "-5", "-keyout", negative+".key", "-out", negative)
-		startServer(t, "tcp 7209", "openssl", "s_server", "-accept", "7209", "-cert", negative, "-key", negative+".key", "-www")
+		checktest.StartServer(t, "tcp 7209", "openssl", "s_server", "-accept", "7209", "-cert", negative, "-key", negative+".key", "-www")
 		client := func(from *authority) *tlsOptions {
 			cert, key := from.certFiles(t, -time.Hour, day, "rhid.example")
 			return &tlsOptions{SkipVerify: true, CertFile: cert, KeyFile: key}
@@ -60,7 +60,7 @@ func TestTLSFailureModes(t *testing.T) {
 			{"TLS 1.3, optional client certificate", o, 7208, "ok: TLS 1.3..."},
 			{"negative serial number", lax, 7209, "ok: TLS 1.3..."},
 			{"negative serial number, https", &httpsOptions{clientTLS: lax.clientTLS}, 7209, "ok: ..."},
-			{"hung process", o, while{7201, good.hung}, "timeout: ...TLS handshake did not end within 300ms..."},
+			{"hung process", o, while{7201, good.Hung}, "timeout: ...TLS handshake did not end within 300ms..."},
 		})
 	})
 }

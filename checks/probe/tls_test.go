@@ -9,6 +9,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"rhid/checks/checktest"
 )
 
 func TestTLSExpiryThresholds(t *testing.T) {
@@ -46,7 +48,7 @@ func TestTLSExpiryThresholds(t *testing.T) {
 			res := o.evaluate(tls.ConnectionState{Version: tls.VersionTLS13, PeerCertificates: []*x509.Certificate{tt.leaf},
 				VerifiedChains: tt.chains},
 				now)
-			wantOutcome(t, res, tt.want)
+			checktest.WantOutcome(t, res, tt.want)
 		})
 	}
 }

@@ -61,7 +61,7 @@ func TestTLSFilesRenewedOnDisk(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	wantOutcome(t, checktest.ProbeWithin(t, p, probeLimit), "tls: ...not trusted...")
+	checktest.WantOutcome(t, checktest.ProbeWithin(t, p, probeLimit), "tls: ...not trusted...")
 	for _, step := range []struct {
 		name, from, to string
 		ok             bool

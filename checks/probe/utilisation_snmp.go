@@ -83,13 +83,13 @@ var (
 func newSNMPAgent(t checks.Target, credentials snmpCredentials, device string) (*snmpAgent, error) {
 	a := &snmpAgent{dialer: dialer{t}, snmpCredentials: credentials, device: device, batchSize: maxBatchSize}
 	var err error
-	if a.community, err = secretOf("", a.CommunityFile); err != nil {
+	if a.community, err = ReadSecret("", a.CommunityFile); err != nil {
 		return nil, fmt.Errorf("community_file: %w", err)
 	}
-	if a.auth, err = secretOf("", a.AuthFile); err != nil {
+	if a.auth, err = ReadSecret("", a.AuthFile); err != nil {
 		return nil, fmt.Errorf("auth_file: %w", err)
 	}
-	if a.priv, err = secretOf("", a.PrivFile); err != nil {
+	if a.priv, err = ReadSecret("", a.PrivFile); err != nil {
 		return nil, fmt.Errorf("priv_file: %w", err)
 	}
 	return a, nil

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"rhid/checks"
+	"rhid/checks/haproxy"
 	"rhid/checks/host"
 	"rhid/checks/probe"
 	"rhid/internal/config/strict"
@@ -42,7 +43,7 @@ func (c *Check) UnmarshalNode(d *strict.Decoder, n *strict.Node) {
 }
 
 // Types returns all check types, in the order of the manual.
-func Types() []checks.Type { return append(probe.Types(), host.Types()...) }
+func Types() []checks.Type { return slices.Concat(probe.Types(), haproxy.Types(), host.Types()) }
 
 var typeTable = sync.OnceValue(Types) //nolint:gochecknoglobals // a constant
 
@@ -362,6 +363,6 @@ func (c *Check) Rules() checks.Rules {
 // mayUseTCP reports whether the check can open a TCP connection. That includes the types whose address is a URL, and
 // those with a choice of transports.
 func (c *Check) mayUseTCP() bool {
-	probes := slices.ContainsFunc(probe.Types(), func(t checks.Type) bool { return t.Name == c.Type })
+	probes := slices.ContainsFunc(slices.Concat(probe.Types(), haproxy.Types()), func(t checks.Type) bool { return t.Name == c.Type })
 	return probes && !slices.Contains([]string{"udp", "icmp", "radius", "bfd", "report"}, c.Type)
 }

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"rhid/checks/probe"
+	"rhid/checks/haproxy"
 	"rhid/internal/api/control"
 	"rhid/internal/config"
 	"rhid/internal/config/model"
@@ -18,7 +18,7 @@ import (
 
 // Room is what one node knows about the HAProxy of one service.
 type Room struct {
-	probe.HAProxyRoom
+	haproxy.Room
 
 	// Clients counts the service's connections on the node.
 	Clients int `json:"clients,omitempty"`
@@ -31,7 +31,7 @@ type Rooms map[string]map[string]Room
 
 // roomReader is implemented by the options of the haproxy check.
 type roomReader interface {
-	Room(ctx context.Context) (probe.HAProxyRoom, error)
+	Room(ctx context.Context) (haproxy.Room, error)
 }
 
 // UsesHAProxy reports whether any service has a check that can ask HAProxy for its room.
@@ -64,7 +64,7 @@ func ReadRooms(ctx context.Context, m *model.Model, connections map[string]int) 
 		if err != nil {
 			continue
 		}
-		room := Room{HAProxyRoom: proxy, Clients: connections[s.Name], SpreadsFlows: s.SpreadsFlows()}
+		room := Room{Room: proxy, Clients: connections[s.Name], SpreadsFlows: s.SpreadsFlows()}
 		if len(connections) == 0 {
 			room.Clients = proxy.FrontendConnections
 		}

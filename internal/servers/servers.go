@@ -10,7 +10,7 @@ import (
 	"slices"
 
 	"rhid/checks"
-	"rhid/checks/probe"
+	"rhid/checks/haproxy"
 	"rhid/internal/api/control"
 	"rhid/internal/config/model"
 )
@@ -95,7 +95,7 @@ func readSockets(ctx context.Context, m *model.Model) (map[[2]string]checks.Prox
 				continue
 			}
 			isRead[user.RuntimeSocket()] = true
-			servers, err := probe.HAProxyServers(ctx, user.RuntimeSocket())
+			servers, err := haproxy.Servers(ctx, user.RuntimeSocket())
 			if err != nil {
 				return nil, err
 			}

@@ -86,7 +86,7 @@ func TestFindingsSayWhatTheyLeaveOut(t *testing.T) {
 }
 
 func TestEveryReasonForADeadServerHasChineseText(t *testing.T) {
-	_, code, _ := strings.Cut(readText(t, "../../checks/probe/haproxyservers.go"), "func (r *haproxyRow) asServer")
+	_, code, _ := strings.Cut(readText(t, "../../checks/haproxy/servers.go"), "func (r *statsRow) asServer")
 	reasons := regexp.MustCompile(`(?m)(?:return|\.Why =) "([^"]+)"(?: \+ [^"\n]+(?:"([^"]+)")?)?$`).FindAllStringSubmatch(code, -1)
 	if len(reasons) == 0 {
 		t.Fatal("the health check's source has no reasons")

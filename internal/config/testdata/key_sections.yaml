@@ -250,7 +250,7 @@
   title: Database options
   about: Write these keys directly in a `postgres` or `mysql` check.
 
-- struct: haproxyAccess
+- struct: accessOptions
   title: HAProxy options
   about: Write these keys directly in a `haproxy` or `haproxy-rate` check.
 
@@ -264,9 +264,7 @@
 - check: postgres
 - check: mysql
 - check: udp
-- check: haproxy
 - check: report
-- check: haproxy-rate
 - check: held
 - check: tls
 - check: dns
@@ -275,6 +273,8 @@
 - check: smtp
 - check: ftp
 - check: utilisation
+- check: haproxy
+- check: haproxy-rate
 - check: exec
 - check: file
 - check: process

@@ -6,7 +6,7 @@ import (
 	"regexp"
 
 	"rhid/checks"
-	"rhid/checks/probe"
+	"rhid/checks/haproxy"
 )
 
 var statsSocket = regexp.MustCompile(`(?m)^\s*stats\s+socket\s+["']?(?:unix@)?(/[^\s"']+)`)
@@ -18,6 +18,6 @@ func Servers(ctx context.Context) []checks.ProxyServer {
 	if socket == nil {
 		return nil
 	}
-	servers, _ := probe.HAProxyServers(ctx, string(socket[1])) //nolint:errcheck // rhid's health checks report a socket that is needed
+	servers, _ := haproxy.Servers(ctx, string(socket[1])) //nolint:errcheck // rhid's health checks report a socket that is needed
 	return servers
 }
