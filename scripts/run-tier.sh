@@ -112,7 +112,7 @@ test+=(-count=1 -parallel "$labs" -exec "$PWD/scripts/in-namespace.sh" -run "$pa
 run_concurrently() {
 	local pkg with_labs=() others=() status=0 slots=/run/lock/rhid-lab
 	for pkg in "${pkgs[@]}"; do
-		if [[ $pkg == ./internal/test/e2e/* ]] || grep -q 'lab\.Start' "$pkg"/*_test.go; then
+		if [[ $pkg == ./internal/test/e2e/* ]] || grep -qE 'lab(cluster)?\.Start' "$pkg"/*_test.go; then
 			with_labs+=("$pkg")
 		else
 			others+=("$pkg")
