@@ -95,4 +95,3 @@ func printRemovals(p page, removals []string) {
 		fmt.Fprintln(p)
 	}
 }
-
