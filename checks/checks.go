@@ -45,6 +45,8 @@ type Result struct {
 	OnBackups bool `json:"-"`
 	// ServersFailing is set, with OK, when a proxy's latest checks of its servers have failed, but it has not marked them down yet.
 	ServersFailing bool `json:"-"`
+	// ClientsFailToo is set, with ServersFailing, when the proxy has lately failed to connect a client as well.
+	ClientsFailToo bool `json:"-"`
 	// AllServersSilent is set, with a failure, when neither a proxy's active servers nor its backups answer. Those are in different
 	// places, so the fault is probably on this host's side.
 	AllServersSilent bool `json:"-"`
@@ -54,13 +56,16 @@ type Result struct {
 	// Stalled is set, with NoProxy, when a proxy has left its clients waiting for too long. The check is then down, whatever its rules
 	// say, until the proxy answers and no longer stalls.
 	Stalled bool `json:"-"`
+	// Indirect is set, with a failure, when only the clients' traffic shows it, or when it may end by itself. Its cause may then follow
+	// the service to the next node.
+	Indirect bool `json:"-"`
 	// LostView is set when a proxy takes its clients, but its statistics cannot be read. The result repeats the last reading, and
 	// the check is reported as Blind.
 	LostView bool `json:"-"`
 
 	// Servers, if set, is the servers behind a proxy.
 	Servers *ProxyServers `json:"-"`
-	// ClientFailures is set while a proxy cannot connect its clients to a server. It keeps its address until it changes.
+	// ClientFailures is set while a proxy cannot connect clients to a server. It keeps its address until it changes.
 	ClientFailures *ClientFailures `json:"-"`
 
 	// Warning is set when a command exited with status 1 and this counted as OK.
@@ -189,6 +194,10 @@ type Event struct {
 	Onset       time.Time // midway between the last two probes with different results: when the target probably changed
 
 	ServersFailing bool // Still Up, but the proxy's latest checks of its servers have failed.
+	ClientsFailToo bool // ServersFailing, and the proxy has lately failed to connect a client as well.
+	// Indirect means that the check is Down only for a sign that may follow the service to the next node: errors in the clients' traffic,
+	// or a stall that may end by itself.
+	Indirect bool
 	// ProgramIsGone means that the watched process has exited, or that a proxy has left `fall` probes in a row unanswered. The check may
 	// have been Down before that, for another reason.
 	ProgramIsGone bool

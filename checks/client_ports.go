@@ -9,6 +9,8 @@ type ClientPorts interface {
 	Queue(notBefore time.Time) (waiting int, listens bool)
 	// FindClient looks for a connection at the ports that has been accepted. It may have been closed recently.
 	FindClient() (client Client, found bool)
+	// Numbers returns the ports that the services list.
+	Numbers() []uint16
 	// KeepsConnections reports whether the established connections survive a move of the services.
 	KeepsConnections() bool
 }

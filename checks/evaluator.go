@@ -21,6 +21,8 @@ type evaluator struct {
 	detail       string // from the last result, or the last counts that had one
 
 	foundClientFailures *ClientFailures // from the last result
+	foundFailedClient   bool            // see Result.ClientsFailToo
+	failedIndirectly    bool            // see Result.Indirect; from the last failure
 
 	programIsGone bool // The watched process has exited, and the probes have failed since. The Runner sets it.
 }
@@ -31,6 +33,8 @@ type reportedState struct {
 	degraded, full, mayHang, onBackups, serversFailing, exited, maintenance, blind bool
 
 	lacksProgram   bool // see Event.ProgramIsGone
+	isIndirect     bool // see Event.Indirect
+	clientsFailToo bool
 	clientFailures *ClientFailures
 }
 
@@ -111,6 +115,10 @@ func (e *evaluator) observe(res Result) {
 		e.foundIdle = res.MayHang
 		e.usesBackups = res.OnBackups
 		e.foundFailing = res.ServersFailing
+		e.foundFailedClient = res.ClientsFailToo
+		if !res.OK {
+			e.failedIndirectly = res.Indirect
+		}
 		e.foundStalled = res.Stalled || (e.foundStalled && res.NoProxy)
 		e.unanswered++
 		if !res.NoProxy {
@@ -178,6 +186,8 @@ func (e *evaluator) decide() {
 	e.mayHang = e.full && e.foundIdle
 	e.onBackups = e.state == Up && e.usesBackups
 	e.serversFailing = e.state == Up && e.foundFailing
+	e.clientsFailToo = e.serversFailing && e.foundFailedClient
+	e.isIndirect = e.state == Down && (e.criteria.passive || e.failedIndirectly)
 	e.clientFailures = nil
 	if e.state == Up {
 		e.clientFailures = e.foundClientFailures

@@ -42,6 +42,10 @@ type ProxyServers struct {
 	List []ProxyServer
 	// LacksActive means that no active server takes clients, and that the fault does not seem to be on this host's side.
 	LacksActive bool
+
+	// Warning says that the proxy has lately given up clients, or is empty. A client can cause that, so it changes no state.
+	Warning      string
+	WarningSince time.Time
 }
 
 // ProxyServers returns the servers in the latest result of each check that has some, by the check's ID.

@@ -260,9 +260,11 @@ func (r *Runner) report(e *entry, at time.Time) {
 		ID: e.spec.ID, State: is.state, Degraded: is.degraded, Full: is.full, MayHang: is.mayHang, Maintenance: is.maintenance, Blind: is.blind,
 		OnBackups: is.onBackups, Exited: is.exited, At: at, Why: e.judge.why(), Result: last, LastGood: e.lastGood, Onset: e.onset,
 		ServersFailing: is.serversFailing, ProgramIsGone: is.lacksProgram, ClientFailures: is.clientFailures,
+		ClientsFailToo: is.clientsFailToo, Indirect: is.isIndirect,
 	}
 	async.Signal(r.wakeUp)
 	was.serversFailing = is.serversFailing
+	was.clientsFailToo = is.clientsFailToo
 	was.clientFailures = is.clientFailures
 	if is == was { // One lost check of a server is not worth a line, and failing clients have an alarm.
 		return

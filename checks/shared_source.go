@@ -3,16 +3,21 @@ package checks
 import "rhid/checks/internal/tick"
 
 // sharedSourceOf returns the source whose readings a prober shares with others, or "" if it has none.
-// It looks through the wrappers of Type.NewProber.
 func sharedSourceOf(p Prober) tick.Source {
+	if reader, ok := unwrap(p).(tick.Reader); ok {
+		return reader.SharedSource()
+	}
+	return ""
+}
+
+// unwrap returns a prober without the wrappers of Type.NewProber.
+func unwrap(p Prober) Prober {
 	switch p := p.(type) {
 	case common:
-		return sharedSourceOf(p.Holder)
+		return unwrap(p.Holder)
 	case noopHolder:
-		return sharedSourceOf(p.Prober)
-	case tick.Reader:
-		return p.SharedSource()
+		return unwrap(p.Prober)
 	default:
-		return ""
+		return p
 	}
 }

@@ -94,7 +94,7 @@ type ServiceState struct {
 	// SpotChecks holds what the sender has seen of its clients at the ports that no service probe tests, the worst first.
 	// A port at which no client has been seen has no entry, unless it has a Symptom.
 	SpotChecks []SpotCheck `json:"spot_checks,omitempty"`
-	// BehindProxy says which clients the sender's proxy cannot connect to a server; see FailsBehindProxy. It must not be modified.
+	// BehindProxy says which clients the sender's proxy cannot serve; see OutagesBehindProxy. It must not be modified.
 	BehindProxy []ProxyFailure `json:"behind_proxy,omitempty"`
 	// NoListener lists the service's ports on which no socket listens on the sender's host (an observation).
 	// The sender looks only while some Path is Closed or Proxied, or at the ports of its spot checks.

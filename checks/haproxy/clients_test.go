@@ -2,6 +2,7 @@ package haproxy
 
 import (
 	"fmt"
+	"net/netip"
 	"strings"
 	"testing"
 	"time"
@@ -9,61 +10,120 @@ import (
 
 // Each word of a case is a quarter of a second at a backend with one server, and may be repeated as in "c*8". Its letters are events:
 //
-//	c  a client comes     r  an attempt fails, and is retried     l  HAProxy gives a client up     g  a client leaves
-//	k  a check fails      q  a client waits in the queue          n  HAProxy is reloaded           .  nothing happens
-func TestWhenClientsFailBehindHAProxy(t *testing.T) {
-	const impatient = "c . r . r . g "
+//	c  a client comes           r  an attempt fails, and is retried     a  the server answers a request    n  HAProxy is reloaded
+//	q  a client is in a queue   l  HAProxy gives a client up            k  the server fails its check      .  nothing happens
+//	o  rhid can connect         t  another node asks for a test
+func TestWhenServersCountAsDown(t *testing.T) {
+	withControl := testTarget{server: "one", control: netip.MustParseAddrPort("10.9.1.1:9001")}
+	plain, withTLS := testTarget{server: "one"}, testTarget{server: "one", usesTLS: true}
 	for name, tt := range map[string]struct {
-		events    string
-		everFails bool
-		stillDoes bool
+		target            testTarget
+		events            string
+		tests             bool
+		everDown, endDown bool
 	}{
-		"served clients":                          {"ccc*40", false, false},
-		"a lost packet now and then":              {"c . r . c . r . cccc*8 r cccc*8", false, false},
-		"a server whose check fails too":          {"ccrrrk*20 ccrrr*3", false, false},
-		"a timeout in the queue":                  {"q*4 l .*8", false, false},
-		"a reload":                                {"ccccr*8 n cc*8", false, false},
-		"every client fails":                      {"cc*8 ccrrrr*8", true, true},
-		"the same across a reload":                {"ccrrrr*8 n ccrrrr*2", true, true},
-		"the servers are repaired":                {"ccrrrr*8 ccc*5", true, false},
-		"the checks notice it too":                {"ccrrrr*8 ccrrrrk", true, false},
-		"a few of many clients are given up":      {"cccccccc*8 ccccccccl", true, true},
-		"a rare client gives up":                  {impatient + ".*240", true, true},
-		"and so does the next":                    {impatient + ".*240 c . . r . r", true, true},
-		"the next is served":                      {impatient + ".*240 c .*6", true, false},
-		"no other comes":                          {impatient + ".*720", true, false},
-		"a rare client is served after two tries": {"c . r . r .*6", true, false},
+		"served clients":                             {withControl, "ccc*40", false, false, false},
+		"a timeout in the queue":                     {withControl, "q*4 l .*8", false, false, false},
+		"retries of a broken page":                   {withControl, "crra*40", false, false, false},
+		"a wrong host name":                          {withTLS, "clo*40", true, false, false},
+		"every client fails":                         {withControl, "cc*8 ccrrrr*8", true, true, true},
+		"the same across a reload":                   {withControl, "ccrrrr*8 n .*8", true, true, true},
+		"one client gives up":                        {withControl, "c . r .*2000", true, true, true},
+		"the test shows the repair":                  {withControl, "c . r .*80 o*5", true, true, false},
+		"the clients show that the test is wrong":    {withControl, "cr c*8", true, true, false},
+		"HAProxy's checks notice it too":             {plain, "crk*8", true, false, false},
+		"one failure where only rhid cannot connect": {plain, "cr .*50", true, false, false},
+		"a brief one there":                          {plain, "cr*4 .*50", true, true, false},
+		"a wrong host name there":                    {withTLS, "cl*40", true, false, false},
+		"a server without a check keeps failing":     {plain, "cr*20 .*2000", true, true, true},
+		"a standby is asked":                         {plain, "t .*2000", true, true, true},
+		"a standby whose servers work":               {plain, "to o .*8", true, false, false},
 	} {
-		var clients clientTracker
+		var counters clientTracker
+		var test serverTest
 		server := statsRow{name: "one", status: "UP", active: 1, weight: 1}
-		total := statsRow{status: "UP"}
+		var total statsRow
 		now, pid := time.Unix(1000, 0), 1
-		everFails := false
+		var tests, everDown bool
 		for word := range strings.FieldsSeq(". " + tt.events) {
 			events, count, _ := strings.Cut(word, "*")
 			repeats := 1
-			_, _ = fmt.Sscan(count, &repeats) // A word without a count happens once.
+			_, _ = fmt.Sscan(count, &repeats)                                                   // A word without a count happens once.
+			number := func(event string) uint64 { return uint64(strings.Count(events, event)) } //nolint:gosec // a count
 			for range repeats {
-				number := func(event string) uint64 { return uint64(strings.Count(events, event)) } //nolint:gosec // a count
+				now = now.Add(250 * time.Millisecond)
 				if number("n") > 0 {
 					pid++
 					server.attempts = connectionAttempts{}
+					total = statsRow{}
 				}
-				server.attempts.made += number("c") + number("r")
-				server.attempts.opened = server.attempts.made
+				if number("t") > 0 {
+					test.request(now)
+				}
 				server.attempts.retried += number("r")
 				server.attempts.lost += number("l")
-				server.attempts.failedChecks += number("k")
+				server.counters.answers += number("a")
+				server.queued = number("q")
 				total.attempts = server.attempts
-				total.queued = number("q")
-				total.sessions = subtractOrZero(total.sessions+number("c"), number("g")+number("l"))
-				now = now.Add(250 * time.Millisecond)
-				clients.observe(&backendStats{sum: total, servers: []statsRow{server}}, pid, now)
-				everFails = everFails || clients.failure.lasts()
+				total.counters.sessions += number("c")
+				latest := counters.observe(&backendStats{sum: total, servers: []statsRow{server}}, pid)
+				test.observe(&latest, true, now)
+				if test.isDue(now) {
+					tests = true
+					test.record(&testRound{failed: []testTarget{tt.target}[number("o"):]}, now)
+				}
+				test.judge(func(string) bool { return number("k") > 0 }, now)
+				everDown = everDown || test.findsDown()
 			}
 		}
-		if everFails != tt.everFails || clients.failure.lasts() != tt.stillDoes {
-			t.Errorf("%s: clients have failed: %t; they still do: %t", name, everFails, clients.failure.lasts())
+		if tests != tt.tests || everDown != tt.everDown || test.findsDown() != tt.endDown {
+			t.Errorf("%s: rhid has tested: %t; the server was down: %t; it still is: %t", name, tests, everDown, test.findsDown())
 		}
 	}
+}
+
+const targetsState = `1
+# be_name srv_name srv_addr srv_port srv_use_ssl srv_check_port srv_check_addr
+atm plain 10.9.1.1 9000 0 0 -
+atm page 10.9.1.2 9000 1 9001 -
+atm portless 10.9.1.3 0 0 8001 -
+atm slot - 9000 0 0 -
+`
+
+func TestTargetsOfServers(t *testing.T) {
+	targets := parseTestTargets([]byte(targetsState), []uint16{8001, 8002})
+	for server, want := range map[string]string{
+		"plain":    "8001:10.9.1.1:9000 8002:10.9.1.1:9000",
+		"page":     "8001:10.9.1.2:9000,tls,10.9.1.2:9001 8002:10.9.1.2:9000,tls,10.9.1.2:9001",
+		"portless": "8001:10.9.1.3:8001 8002:10.9.1.3:8002,10.9.1.3:8001",
+		"slot":     "",
+	} {
+		var got []string
+		for _, target := range targets[server] {
+			text := fmt.Sprint(target.clientPort, ":", target.address)
+			if target.usesTLS {
+				text += ",tls"
+			}
+			if target.hasControl() {
+				text += "," + target.control.String()
+			}
+			got = append(got, text)
+		}
+		if strings.Join(got, " ") != want {
+			t.Errorf("%s has the targets %q, want %q", server, got, want)
+		}
+	}
+}
+
+func FuzzTestTargets(f *testing.F) {
+	f.Add([]byte(targetsState))
+	f.Fuzz(func(t *testing.T, answer []byte) {
+		for _, targets := range parseTestTargets(answer, []uint16{8001}) {
+			for _, target := range targets {
+				if !target.address.IsValid() || target.address.Addr().IsUnspecified() {
+					t.Errorf("%+v has no address", target)
+				}
+			}
+		}
+	})
 }

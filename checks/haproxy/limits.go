@@ -164,6 +164,11 @@ func (p *prober) whyFull(ctx context.Context, b *backendStats) string {
 	if queueIsStuck {
 		return "backend " + p.statsReader.Backend + " is full: its servers are at their maxconn, and take none of the waiting clients"
 	}
+	for _, backend := range p.backends {
+		if history := p.historyOf(backend.name); history.overflow.isFull && !history.lacksServers() {
+			return "backend " + backend.name + " is full: its servers are at their maxconn, and clients time out in the queue"
+		}
+	}
 	return ""
 }
 
@@ -183,6 +188,19 @@ func (q *queueHistory) observe(b *backendStats) (isStuck bool) {
 	isStuck = now.waits && now == *q
 	*q = now
 	return isStuck
+}
+
+// queueOverflow follows the clients that time out in a queue, which may be a backend's or, with sticky clients, a server's.
+type queueOverflow struct {
+	timedOut clientSeries
+	isFull   bool
+}
+
+func (q *queueOverflow) observe(latest *reading, now time.Time) {
+	// The backend stays full between two timeouts while clients still wait, and for a moment after they have ceased to.
+	const whileClientsWait, afterwards = 10 * time.Second, 2 * time.Second
+	q.timedOut.add(latest.timedOut, now, whileClientsWait)
+	q.isFull = q.timedOut.hasSeveral() && (latest.hasQueue || now.Sub(q.timedOut.lastAt) < afterwards)
 }
 
 // excuseWithoutFiles turns a timeout into "full" if HAProxy has run out of open files, because it then cannot accept the

@@ -73,13 +73,31 @@ func (o *options) backendPortProblems() (ps checks.Problems) {
 	return ps
 }
 
-// sharesPort reports whether another backend, which works, gets clients at one of this backend's ports.
-func (p *prober) sharesPort(backend portBackend, all []portBackend) bool {
-	isOwnPort := func(port uint16) bool { return slices.Contains(p.listed.portsOf(backend), port) }
-	return slices.ContainsFunc(all, func(other portBackend) bool {
-		history := p.historyOf(other.name)
-		works := !history.isDown && !history.clients.failure.lasts()
-		return works && slices.ContainsFunc(p.listed.portsOf(other), isOwnPort)
+// portsOfFurtherBackends returns the ports that have another backend than the check's own.
+func (p *prober) portsOfFurtherBackends() (ports []uint16) {
+	for _, other := range p.backends[1:] {
+		ports = append(ports, p.listed.portsOf(other)...)
+	}
+	return ports
+}
+
+// clientPortsOf returns the ports of a backend's clients. Unless the check says otherwise, its own backend has the services' other ports.
+func (p *prober) clientPortsOf(backend portBackend) []uint16 {
+	if ports := p.listed.portsOf(backend); ports != nil || p.clientPorts == nil {
+		return ports
+	}
+	further := p.portsOfFurtherBackends()
+	if rest := slices.DeleteFunc(p.clientPorts.Numbers(), func(port uint16) bool { return slices.Contains(further, port) }); len(rest) > 0 {
+		return rest
+	}
+	return p.clientPorts.Numbers()
+}
+
+// sharesPort reports whether another backend, which has servers, gets clients at one of this backend's ports.
+func (p *prober) sharesPort(backend portBackend) bool {
+	isOwnPort := func(port uint16) bool { return slices.Contains(p.clientPortsOf(backend), port) }
+	return slices.ContainsFunc(p.backends, func(other portBackend) bool {
+		return other.name != backend.name && !p.historyOf(other.name).lacksServers() && slices.ContainsFunc(p.clientPortsOf(other), isOwnPort)
 	})
 }
 
@@ -166,17 +184,12 @@ func (p *prober) gradeServers(b *backendStats) serverGrade {
 	}
 }
 
-// judgeByBestPort gives the check's own backend, which is the first, the servers of the backend that is best supplied. It also records
-// which backends have no server.
+// judgeByBestPort gives the check's own backend, which is the first, the servers of the backend that is best supplied.
 func (p *prober) judgeByBestPort(backends []portBackend) {
 	best, bestGrade := backends[0], tooFewServers
 	for _, backend := range backends {
-		grade := p.gradeServers(backend.backendStats)
-		if grade > bestGrade {
+		if grade := p.gradeServers(backend.backendStats); grade > bestGrade {
 			best, bestGrade = backend, grade
-		}
-		if grade != uncheckedServers { // A reload of HAProxy repairs no server.
-			p.historyOf(backend.name).isDown = !backend.sum.up()
 		}
 	}
 	if best.name != backends[0].name {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"rhid/checks"
@@ -130,6 +131,10 @@ type prober struct {
 	histories map[string]*backendHistory // by backend
 	failures  *checks.ClientFailures
 
+	clientPorts checks.ClientPorts // nil if they are not known
+	testsFrom   checks.Target      // the source of the connections that test the servers
+	requests    sync.Map           // the names of the backends whose test has been asked for
+
 	silence *silenceWatch // nil without a socket, or without the services' ports
 }
 
@@ -166,7 +171,8 @@ func (o *options) newProbe(t checks.Target) (*prober, error) {
 	}
 	r.readsPorts = o.Server == ""
 	r.listed = newListedBackends(o.Backend, o.BackendPorts)
-	p := &prober{statsReader: r, options: o, histories: map[string]*backendHistory{}}
+	p := &prober{statsReader: r, options: o, histories: map[string]*backendHistory{}, clientPorts: t.Clients}
+	p.testsFrom = checks.Target{Source: t.Source, Device: t.Device, Mark: t.Mark}
 	if o.Socket != "" && t.Clients != nil {
 		p.silence = newSilenceWatch(t.Clients)
 	}
@@ -209,6 +215,9 @@ func (p *prober) Watch(stalled func(checks.Result)) {
 // Inherit implements checks.Holder. Without it, a reload of rhid would move a service whose statistics are lost.
 func (p *prober) Inherit(from checks.Holder) {
 	old, isHAProxy := from.(*prober)
+	if isHAProxy {
+		p.histories = old.histories // The Runner starts no probe while the old prober has one in flight.
+	}
 	if !isHAProxy || old.silence == nil || p.silence == nil {
 		from.Release()
 		return
@@ -241,6 +250,7 @@ func (p *prober) evaluate(ctx context.Context) checks.Result {
 	var failures *checks.ClientFailures
 	if p.readsPorts { // The clients of a single server may be served by another.
 		failures = p.followClients(ctx, backends, time.Now())
+		servers = p.roster.warn(p.describeLostClients(time.Now()))
 	}
 	res := p.judge(ctx, b, row)
 	res.Detail += b.describeUnlisted()
@@ -250,6 +260,7 @@ func (p *prober) evaluate(ctx context.Context) checks.Result {
 	}
 	res.Servers = servers
 	res.ClientFailures = failures
+	res.ClientsFailToo = res.ServersFailing && (!p.readsPorts || p.clientsFail(time.Now()))
 	return res
 }
 
@@ -260,6 +271,7 @@ func (p *prober) judge(ctx context.Context, b *backendStats, row *statsRow) chec
 	if wrong := slices.Concat(p.closedFrontend(b), missing, p.exceededLimits(row), tooHigh); len(wrong) > 0 {
 		res := checks.Failf(checks.CauseAnswer, "%s", strings.Join(wrong, "; ")).Result("")
 		res.Confirmed = p.WatchServers && len(missing) > 0 && !b.frontend.closed()
+		res.Indirect = len(missing) == 0 && !b.frontend.closed()
 		res.AllServersSilent = res.Confirmed && b.areAllSilent()
 		return res
 	}

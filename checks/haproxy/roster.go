@@ -28,6 +28,14 @@ func (r *serverRoster) update(backends []portBackend, only string, now time.Time
 	return r.last
 }
 
+// warn sets the warning of the latest value, and returns the value.
+func (r *serverRoster) warn(warning string, since time.Time) *checks.ProxyServers {
+	if r.last.Warning != warning || !r.last.WarningSince.Equal(since) {
+		r.last = &checks.ProxyServers{List: r.last.List, LacksActive: r.last.LacksActive, Warning: warning, WarningSince: since}
+	}
+	return r.last
+}
+
 func (r *serverRoster) add(b portBackend, only string, now time.Time) {
 	first := len(r.scratch)
 	for i := range b.servers {

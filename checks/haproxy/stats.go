@@ -38,7 +38,6 @@ type statsRow struct {
 	http     bool   // false in TCP mode, which counts no responses
 	counters trafficCounters
 	attempts connectionAttempts
-	received uint64 // bytes from the servers
 
 	lacksSourcePorts bool // It has had clients, and its latest health check has found no free source port.
 
@@ -410,10 +409,9 @@ func newStatsRow(rec []string, columns []string) (row statsRow, err error) {
 	c.status5xx = number("hrsp_5xx")
 	c.sessions = number("stot")
 	c.failed = number("econ") + number("eresp")
-	row.received = number("bout")
 	row.attempts = connectionAttempts{
-		made: max(c.sessions, number("connect")+number("reuse")), opened: c.sessions,
-		retried: number("wretr") + number("wredis"), lost: number("econ"), failedChecks: number("chkfail"),
+		unopened: subtractOrZero(number("connect")+number("reuse"), c.sessions),
+		retried:  number("wretr") + number("wredis"), lost: number("econ"),
 	}
 	// The status of such a check is that of a refused one. Only HAProxy's description tells them apart.
 	checkFails := row.failing || strings.HasPrefix(row.status, "DOWN")

@@ -37,6 +37,16 @@ func (c *ClientPorts) AddService(vips []netip.Prefix, ports []int, keepsConnecti
 	}
 }
 
+// Numbers implements checks.ClientPorts.
+func (c *ClientPorts) Numbers() (numbers []uint16) {
+	for _, port := range c.ports {
+		if port.Number != 0 && !slices.Contains(numbers, port.Number) {
+			numbers = append(numbers, port.Number)
+		}
+	}
+	return numbers
+}
+
 // KeepsConnections implements checks.ClientPorts.
 func (c *ClientPorts) KeepsConnections() bool { return !c.resetsConnections }
 

@@ -721,6 +721,7 @@ func redundancyRows() []Row {
 				Meaning: "服务的健康检查在本节点通过，但带有警告，例如应答缓慢、只剩备用服务器，或证书即将过期。",
 				Advice:  "修复健康检查报告的问题。`rhid checks` 会显示最近的检查结果。",
 			},
+			Variants: []Variant{clientsLostVariant()},
 		},
 		{
 			Code: "blind", Severity: Warning, Scope: OneNode, Headline: Healthy, FromDrift: false,

@@ -58,8 +58,8 @@ func signText(sign control.Sign) string {
 		control.SignConntrackFull:   "the conntrack table is full",
 		control.SignUnsteadyRouters: "the routers keep failing",
 		control.SignUnsteadyServers: "the servers keep failing",
-
-		control.SignServersFailClients: "the servers fail the clients",
+		control.SignTooManyErrors:   "the clients get too many errors",
+		control.SignProxyStalls:     "the proxy stalls",
 	}
 	return cmp.Or(texts[sign], string(sign))
 }

@@ -78,6 +78,7 @@ type Checks interface {
 	Recent(id string) []checks.Result
 	Expiring() map[string]string
 	ProxyServers() map[string]*checks.ProxyServers
+	TestServers(id, backend string)
 	Feed(id string, c checks.Counts, at time.Time) bool
 	Progress() uint64
 	Run(context.Context) error

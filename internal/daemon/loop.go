@@ -74,6 +74,7 @@ func newLoop(d *Daemon, m *model.Model) *loop {
 	l.drills, _ = state.LoadJSON[[]drill.Record](d.state, drillsFile)
 	holds, _ := state.LoadJSON[map[string]failover.Hold](d.state, holdsFile)
 	stepDowns, _ := state.LoadJSON[map[string]search.StepDown](d.state, stepDownsFile)
+	failedBackends, _ := state.LoadJSON[map[string][]string](d.state, failedBackendsFile)
 	chains, _ := state.LoadJSON[retention.Chains](d.state, chainsFile)
 	paths, _ := state.LoadJSON[[]cluster.ProbedSites](d.state, pathsFile)
 	var addresses dns.AddressMemory
@@ -83,7 +84,7 @@ func newLoop(d *Daemon, m *model.Model) *loop {
 	l.engine = failover.New(m, failover.Options{
 		Version: d.opts.Version, Holds: holds, StepDowns: stepDowns, Chains: chains, OpenPaths: paths, DNSAddresses: addresses,
 		PathProbes: d.prober != nil, ClientWatch: d.clients != nil, StandbyProbes: d.standby != nil,
-		KeepsLSAs: slices.Contains(m.Kernel.Readback.From, readback.FRR),
+		FailedBackends: failedBackends, KeepsLSAs: slices.Contains(m.Kernel.Readback.From, readback.FRR),
 	}, now)
 	return l
 }
@@ -260,6 +261,12 @@ func (l *loop) applyEffects(effects failover.Effects, began time.Time) {
 	}
 	if effects.StepDowns != nil {
 		l.d.state.PutJSON(stepDownsFile, effects.StepDowns)
+	}
+	if effects.FailedBackends != nil {
+		l.d.state.PutJSON(failedBackendsFile, effects.FailedBackends)
+	}
+	for _, test := range effects.ServerTests {
+		l.d.runner.TestServers(test.Check, test.Backend)
 	}
 	l.applyDrillEffects(&effects)
 	for _, entry := range effects.Journal {

@@ -8,10 +8,11 @@ import (
 	"rhid/internal/sys/state"
 )
 
-// The files for failover.Effects.Holds and StepDowns.
+// The files for failover.Effects.Holds, StepDowns and FailedBackends.
 const (
-	holdsFile     = "holds.json"
-	stepDownsFile = "step-downs.json"
+	failedBackendsFile = "failed-backends.json"
+	holdsFile          = "holds.json"
+	stepDownsFile      = "step-downs.json"
 )
 
 // openState opens the state directory and starts its background writer.

@@ -33,6 +33,8 @@ type Options struct {
 	Holds map[string]Hold
 	// StepDowns has this node's step-down for each service, as stored before the restart.
 	StepDowns map[string]search.StepDown
+	// FailedBackends has, for each service, the backends whose servers failed this node's test, as stored before the restart.
+	FailedBackends map[string][]string
 	// Chains has, for each service with `keep_connections`, the other nodes that may still have connections, as stored before the restart.
 	Chains retention.Chains
 	// OpenPaths has the pairs of sites between which path probes have ever passed, as stored before the restart.
@@ -79,11 +81,12 @@ type Engine struct {
 	timers              timing.Queue
 	nodeTimer, dnsTimer timing.Timer
 
-	wanted    []*announce.VIP
-	holds     map[string]Hold
-	stepDowns map[string]search.StepDown
-	keptLSAs  observed.KeptLSAs // as of the last Step
-	effects   Effects           // of the current Step
+	wanted         []*announce.VIP
+	holds          map[string]Hold
+	stepDowns      map[string]search.StepDown
+	failedBackends map[string][]string
+	keptLSAs       observed.KeptLSAs // as of the last Step
+	effects        Effects           // of the current Step
 }
 
 // Effects is what the caller of Step must carry out. Its slices and maps are valid until the next Step.
@@ -101,6 +104,10 @@ type Effects struct {
 	Holds map[string]Hold
 	// StepDowns has this node's step-down for each service. It must be stored for Options.StepDowns. It is nil if it is unchanged.
 	StepDowns map[string]search.StepDown
+	// FailedBackends must be stored for Options.FailedBackends. It is nil if it is unchanged.
+	FailedBackends map[string][]string
+	// ServerTests asks health checks to test the servers behind their proxy.
+	ServerTests []ServerTest
 	// Chains has, for each service with `keep_connections`, the other nodes that may still have connections. Package forward tunnels the
 	// packets of those connections to them. Chains must also be stored for Options.Chains. It is nil if it is unchanged.
 	Chains retention.Chains
@@ -162,10 +169,12 @@ type Effects struct {
 func New(m *model.Model, opts Options, now time.Time) *Engine {
 	e := &Engine{opts: opts, node: view.Node{Clock: timing.At(now), Started: now}, dirty: map[string]bool{}, holds: map[string]Hold{}}
 	e.stepDowns = map[string]search.StepDown{}
+	e.failedBackends = map[string][]string{}
 	e.announcedVIPs = map[netip.Prefix]bool{}
 	e.node.PeerReloadedAt = map[string]time.Time{}
 	maps.Copy(e.holds, opts.Holds)
 	maps.Copy(e.stepDowns, opts.StepDowns)
+	maps.Copy(e.failedBackends, opts.FailedBackends)
 	e.checks = health.NewChecks(&e.node)
 	e.network = observed.NewNetwork(&e.node, opts.OpenPaths...)
 	e.exports = export.NewTable()

@@ -37,7 +37,7 @@ func (s *Snapshot) Raised() []control.Alarm {
 			out = append(out, s.awaitRouters(r, s.awaitFailover(r, s.pathAlarms(r)))...)
 			out = append(out, s.blockedStandbyAlarms(r)...)
 		}
-		out = withFailuresBehindProxy(r, s.withPathFilter(r, out))
+		out = withNoActiveServers(r, withFailuresBehindProxy(r, s.withPathFilter(r, out)))
 	}
 	out = s.addFullServers(out)
 	out = s.withDowntime(out)
@@ -211,6 +211,8 @@ func (s *Snapshot) degradedAlarms() []control.Alarm {
 			if slices.ContainsFunc(r.Model.Members, func(id string) bool { return s.Checks[id].OnBackups }) {
 				a.Cause = alarm.CauseOnBackups
 			}
+			out = append(out, a)
+		} else if a, found := s.lostClientsAlarm(r); found {
 			out = append(out, a)
 		}
 	}

@@ -245,6 +245,8 @@ func (s *Snapshot) weaknessOf(r *Service, holders []control.Holder) (control.Wea
 		return control.WeaknessNoSession, "no router has a session"
 	case r.Downtime.Recurs():
 		return control.WeaknessKeepsFailing, keepsFailing
+	case !r.NoActiveServersSince.IsZero():
+		return control.WeaknessNoActiveServers, "no node has an active server"
 	case len(s.addressesOf(r).LeftOut) > 0:
 		return control.WeaknessAddressLeftOut, s.addressesOf(r).LeftOut[0].Address.String() + " is unreachable, so DNS leaves it out"
 	case active < r.Plan.Wanted:

@@ -49,5 +49,7 @@ const (
 	SignUnsteadyRouters Sign = "unsteady-routers" // The routers of a LAN keep failing.
 	SignUnsteadyServers Sign = "unsteady-servers" // The proxy keeps losing its active servers.
 
-	SignServersFailClients Sign = "servers-fail-clients" // The servers pass the proxy's checks, and fail its clients.
+	// These have the values of cluster.ProxyFailureCause.
+	SignTooManyErrors Sign = "too-many-errors" // A health check finds more errors in the clients' traffic than the operator allows.
+	SignProxyStalls   Sign = "proxy-stalls"    // The proxy leaves its clients waiting for a moment.
 )

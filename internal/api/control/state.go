@@ -23,6 +23,7 @@ const (
 	WeaknessNoStandby       Weakness = "no-standby"
 	WeaknessStandbysBlocked Weakness = "standbys-blocked"
 	WeaknessBackupRoute     Weakness = "backup-route"
+	WeaknessNoActiveServers Weakness = "no-active-servers" // every node has only backup servers left
 )
 
 // Role is a node's part in a service.

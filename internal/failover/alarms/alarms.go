@@ -55,6 +55,9 @@ type Service struct {
 	PartialLoss status.PartialLoss
 	BehindProxy status.BehindProxy
 
+	NoActiveServersSince time.Time // since when no node has had an active server, once that must page
+	onBackupsSince       time.Time // the same, without that wait
+
 	SteppedDownSince time.Time // when some node stepped down
 	UndoneSince      time.Time // when some node took the service back after a failed move
 

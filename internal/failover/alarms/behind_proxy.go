@@ -8,6 +8,7 @@ import (
 	"rhid/internal/failover/status"
 	"rhid/internal/failover/timing"
 	"rhid/internal/failover/view"
+	"rhid/services"
 )
 
 // This file measures for how long clients have failed behind a proxy.
@@ -17,33 +18,52 @@ import (
 // TrackBehindProxy decides when clients that fail behind a proxy raise an alarm that pages the operator.
 //
 // The alarm is raised when some announcer has reported such clients for ProxyFailureLasts (2 s), whether or not the service may move. It
-// ends ProxyFailurePause (2.5 s) after the last report, in which the next node notices the same failure. A lack of source ports comes in
-// bursts, so its alarm stays for SourcePortsPause (10 s).
+// ends ProxyFailurePause (2.5 s) after the last report, in which the next node notices the same failure. A lack of source ports and a
+// stall come in bursts, so their alarm stays for BurstPause (10 s). Stalls are so brief that their alarm is raised at once.
 //
 // Without this rule, nobody would be paged while the probes pass and every client fails.
 //
-// Scripts: servers-fail-clients-in-both-sites, proxy-lacks-source-ports.
+// Scripts: servers-fail-clients-in-both-sites, proxy-lacks-source-ports, every-proxy-stalls.
 func (s *Service) TrackBehindProxy(v *view.Service) {
 	current := &s.BehindProxy
 	goesOn := false
 	for _, node := range v.Model.Conf.Order {
-		state := v.Reported(node)
-		if _, goesOn = state.FailsBehindProxy(); goesOn {
+		if outages := v.Reported(node).OutagesBehindProxy(); outages != nil {
+			goesOn = true
 			current.Node = node
-			current.Failures = state.BehindProxy
+			current.Failures = outages
 			break
 		}
 	}
 	v.TrackSince(&current.PausedAt, !goesOn && current.Lasts)
+	hasCause := func(cause cluster.ProxyFailureCause) bool {
+		return slices.ContainsFunc(current.Failures, func(f cluster.ProxyFailure) bool { return f.Cause == cause })
+	}
 	pause := timing.ProxyFailurePause
-	if slices.ContainsFunc(current.Failures, func(f cluster.ProxyFailure) bool { return f.Cause == cluster.ProxyLacksSourcePorts }) {
-		pause = timing.SourcePortsPause
+	if hasCause(cluster.ProxyLacksSourcePorts) || hasCause(cluster.ProxyStalls) {
+		pause = timing.BurstPause
 	}
 	switch {
 	case goesOn:
 		current.Since = cmp.Or(current.Since, v.Now)
-		current.Lasts = v.Elapsed(current.Since, timing.ProxyFailureLasts)
+		current.Lasts = hasCause(cluster.ProxyStalls) || v.Elapsed(current.Since, timing.ProxyFailureLasts)
 	case !v.Within(current.PausedAt, pause):
 		*current = status.BehindProxy{}
 	}
+}
+
+// TrackActiveServers times how long this announcer has served through backup servers while no node has had an active one. The last backup
+// is often a page of apology, which passes every check and probe. The servers of a site that is unheard may be the backups, and may work.
+func (s *Service) TrackActiveServers(v *view.Service, servesThroughBackups bool) {
+	order := v.Model.Conf.Order
+	mayHaveActiveServers := func(node string) bool {
+		if state := v.Reported(node); state.Fitness != services.Unknown {
+			return !state.OnBackups && !state.FailsChecks()
+		}
+		return !slices.ContainsFunc(order, func(other string) bool {
+			return v.Node.SiteOf(other) == v.Node.SiteOf(node) && v.Reported(other).Fitness != services.Unknown
+		})
+	}
+	v.TrackSince(&s.onBackupsSince, servesThroughBackups && !slices.ContainsFunc(order, mayHaveActiveServers))
+	v.TrackSince(&s.NoActiveServersSince, v.Elapsed(s.onBackupsSince, timing.NoActiveServers))
 }

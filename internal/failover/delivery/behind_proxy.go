@@ -14,10 +14,10 @@ func (v *siteView) failingBehindProxy(p port, working []string) control.Evidence
 	e := control.Evidence{Basis: control.BasisClientsFail}
 	someAreServed := false
 	for _, w := range v.servers {
-		if _, fails := w.State.FailsBehindProxy(); !fails || p.udp {
+		if p.udp {
 			continue
 		}
-		for _, failure := range w.State.BehindProxy {
+		for _, failure := range w.State.OutagesBehindProxy() {
 			if len(failure.Ports) == 0 || slices.Contains(failure.Ports, p.number) {
 				e.Nodes = append(e.Nodes, w.Name)
 				e.Cause = alarm.Cause(failure.Cause)
@@ -35,6 +35,7 @@ func (v *siteView) failingBehindProxy(p port, working []string) control.Evidence
 // and needs a moment to notice.
 func (v *siteView) isLeavingFailedServers() bool {
 	return slices.ContainsFunc(v.all, func(w Witness) bool {
-		return w.State.Announcing && w.State.Handover != cluster.HandoverNone && len(w.State.BehindProxy) > 0
+		isOutage := func(f cluster.ProxyFailure) bool { return !f.Since.IsZero() }
+		return w.State.Announcing && w.State.Handover != cluster.HandoverNone && slices.ContainsFunc(w.State.BehindProxy, isOutage)
 	})
 }

@@ -28,7 +28,7 @@ type Facts struct {
 	UnhealthySince time.Time
 	ProxyExited    bool
 	LacksServers   bool // This node's proxy has marked its last active server down.
-	DoubtsServers  bool // Its last active servers have begun to fail their checks.
+	DoubtsServers  bool // Its last active servers have begun to fail their checks, and have failed a client too.
 	Disconnected   bool // This node has no BGP session and no OSPF neighbour.
 	ServesClients  bool // This node's clients are served or quiet, although probes are lost.
 	ClientsConnect bool // As before, and new connections prove it.
@@ -176,7 +176,7 @@ func (s *Service) trackExit(v *view.Service, isExited bool) {
 }
 
 // trackServers counts each loss of an announcer's last active server, because a proxy gives a server up only after it has failed for a
-// while. A server in a quick crash loop is never given up, so each time that it begins to fail its checks counts towards the budget too.
+// while. A server in a quick crash loop is never given up, so each time that it fails a check and a client counts towards the budget too.
 func (s *Service) trackServers(v *view.Service, in *Facts) {
 	announced := in.Service.AnnouncingSince
 	// A standby that is cut off from its peers and servers may announce for a moment, and has no clients.

@@ -10,9 +10,9 @@ import (
 	"rhid/services"
 )
 
-// Some signs of a fault are indirect: brief losses that recur, a loss of some flows, a full conntrack table, a LAN that flaps, and servers
-// that keep failing. Some clients are still served, and the cause may follow the service. So a move for such a sign is an attempt, and this
-// file has the record of the places that have been tried.
+// Some signs of a fault are indirect: brief losses that recur, a loss of some flows, a full conntrack table, a LAN that flaps, servers that
+// keep failing, too many errors, and a proxy that stalls. Some clients are still served, and the cause may follow the service. So a move
+// for such a sign is an attempt, and this file has the record of the places that have been tried.
 //
 // Capability: probes.
 
@@ -105,13 +105,13 @@ func (s *Service) hasRunOutOfPlaces(sign control.Sign) bool {
 
 // IsRuledOut decides whether the attempts have ruled this standby out.
 //
-// A standby is ruled out while the record has the same sign at two nodes of its site. No probe can show that brief losses are repaired, so
-// for that sign one node is enough, if it is this standby, or if the service has gone to another site. A standby that is ruled out comes
-// after the other standbys, and the service does not fail back to it.
+// A standby is ruled out while the record has the same sign at two nodes of its site. Nothing shows a standby that brief losses or the
+// clients' errors have ended, so for those signs one node is enough, if it is this standby, or if the service has gone to another site. A
+// standby that is ruled out comes after the other standbys, and the service does not fail back to it.
 //
 // Without this rule, a fault of a site with three nodes would move the service once more, and a fail-back would return it to the fault.
 //
-// Script: site-drops-briefly.
+// Scripts: site-drops-briefly, errors-of-one-node.
 func (s *Service) IsRuledOut() bool {
 	if !s.facts.AnnouncingSince.IsZero() {
 		return false
@@ -121,7 +121,8 @@ func (s *Service) IsRuledOut() bool {
 		if s.view.Node.IsRemote(a.node) {
 			continue
 		}
-		isUnrepaired := a.sign == control.SignBriefLosses && (a.node == s.self() || s.hasLeftSite())
+		needsClients := a.sign == control.SignBriefLosses || a.sign == control.SignTooManyErrors
+		isUnrepaired := needsClients && (a.node == s.self() || s.hasLeftSite())
 		if isUnrepaired || slices.Contains(signs, a.sign) {
 			return true
 		}
@@ -157,7 +158,7 @@ func (s *Service) TriedPlaces() (places []control.TriedPlace) {
 // ForgetAttempts takes an operator's word that every place may be tried again, and that the line between the sites is steady. It reports
 // whether this node had been ruled out.
 func (s *Service) ForgetAttempts() (wasRuledOut bool) {
-	wasRuledOut = s.IsRuledOut() || s.behindProxy.leftSiteFor != ""
+	wasRuledOut = s.IsRuledOut()
 	s.attempts = nil
 	s.cutOffs = cutOffs{}
 	return wasRuledOut

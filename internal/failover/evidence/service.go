@@ -38,7 +38,7 @@ type Service struct {
 	diversions diversions
 	cutOffs    cutOffs
 
-	behindProxy behindProxy
+	lacksServersSince time.Time // since when another node has had servers for more backends than this one
 
 	lanFault         cluster.LANFault
 	lanGaps          timing.Gaps
@@ -82,7 +82,6 @@ type judge struct {
 func NewService(v *view.Service, net *observed.Network) Service {
 	return Service{
 		view: v, net: net, facts: observed.NewService(v, net), peerVerdicts: map[string]*peerVerdict{},
-		behindProxy: behindProxy{failingSince: map[string]time.Time{}},
 	}
 }
 
@@ -183,7 +182,7 @@ func (s *Service) Update(own *Own) Summary {
 	j.judgeSYNProxy() // step 2
 	s.facts.LearnPortHistory(own.Act.Verdict == services.Announce)
 
-	s.trackFailingServers()
+	s.trackIndirectFailures()
 	s.endAttempts()
 	for _, vip := range s.view.VIPs() {
 		j.judgeVIP(vip) // step 3

@@ -9,8 +9,8 @@ import (
 	"rhid/internal/failover/timing"
 )
 
-// FailuresBehindProxy returns how the service's clients fail behind this node's proxy. The argument announcingSince is zero on a standby.
-// Clients that failed before that time do not count, because the servers may have been repaired while this node had no clients.
+// FailuresBehindProxy returns the backends to which this node's proxy cannot connect clients. The argument announcingSince is zero on a
+// standby. Clients that failed before that time make no outage.
 func (s *Service) FailuresBehindProxy(announcingSince time.Time) (failures []cluster.ProxyFailure) {
 	members := s.view.Model.Members
 	hasWorkingProxy := func(id string) bool {
@@ -22,20 +22,41 @@ func (s *Service) FailuresBehindProxy(announcingSince time.Time) (failures []clu
 			continue
 		}
 		for _, f := range found.List {
-			isCurrent := !announcingSince.IsZero() && f.LastAt.After(announcingSince)
-			if !isCurrent && f.Cause != checks.PortLacksServers {
-				continue
-			}
 			ports := s.portsOf(&f)
 			isOneOfSeveral := f.Ports == nil && len(ports) > 1 && len(ports) < len(s.view.Model.Ports())
-			failures = append(failures, cluster.ProxyFailure{
-				Cause: publishedCause(f.Cause), Ports: ports, Servers: f.Servers,
+			failure := cluster.ProxyFailure{
+				Cause: publishedCause(f.Cause), Backend: f.Backend, Unused: f.Unused, Provisional: f.Provisional, Ports: ports, Servers: f.Servers,
 				Partial: f.Partial || isOneOfSeveral || slices.ContainsFunc(members, hasWorkingProxy),
-				Since:   timing.Latest(timing.Latest(f.Since, s.checks.byID[id].clientsFailSince), announcingSince).Round(0),
-			})
+			}
+			isCurrent := !announcingSince.IsZero() && (f.LastAt.IsZero() || f.LastAt.After(announcingSince))
+			if isCurrent && !f.Since.IsZero() {
+				failure.Since = timing.Latest(f.Since, announcingSince).Round(0)
+			}
+			failures = append(failures, failure)
 		}
 	}
-	return failures[:min(len(failures), cluster.MaxProxyFailures)]
+	return failures
+}
+
+// ProxyChecks returns the IDs of the service's health checks that read a proxy's counters.
+func (s *Service) ProxyChecks() []string {
+	return slices.DeleteFunc(slices.Clone(s.view.Model.Members), func(id string) bool { return !s.checks.byID[id].watchesClients })
+}
+
+// indirectCause returns why the health checks are down, if each of those that are down has only an indirect sign. Otherwise it returns "".
+func (s *Service) indirectCause() (cause cluster.ProxyFailureCause) {
+	for _, id := range s.view.Model.Members {
+		switch c := s.checks.byID[id]; {
+		case c.State != checks.Down:
+		case !c.Indirect:
+			return ""
+		case c.ProgramIsGone:
+			cause = cluster.ProxyStalls
+		default:
+			cause = cluster.ProxyHasErrors
+		}
+	}
+	return cause
 }
 
 // portsOf returns the ports of the service that a failure may be about.
@@ -59,17 +80,4 @@ func publishedCause(cause checks.ClientFailureCause) cluster.ProxyFailureCause {
 	default:
 		return cluster.ProxyCannotConnect
 	}
-}
-
-// noteClientFailures takes what an event says about the clients behind the proxy, and reports whether that has changed.
-func (c *check) noteClientFailures(event *checks.Event) (changed bool) {
-	if event.ClientFailures != nil && c.clientFailures == nil {
-		c.clientsFailSince = event.ClientFailures.List[0].Since
-		if c.clientsFailSince.IsZero() {
-			c.clientsFailSince = event.At
-		}
-	}
-	changed = c.clientFailures != event.ClientFailures
-	c.clientFailures = event.ClientFailures
-	return changed
 }

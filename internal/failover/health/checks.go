@@ -46,9 +46,8 @@ type check struct {
 	noAnswer         bool          // the run that caused the last change timed out, was refused, or had a network error
 	period           time.Duration // the longest time between two results while the check fails but is not down yet
 
-	watchesClients   bool // the check reads a proxy's counters
-	clientFailures   *checks.ClientFailures
-	clientsFailSince time.Time // when the first of clientFailures began
+	watchesClients bool // the check reads a proxy's counters
+	clientFailures *checks.ClientFailures
 }
 
 // NewChecks returns checks that are empty until Configure.
@@ -76,7 +75,6 @@ func (c *Checks) Configure() {
 			current.noAnswer = old.noAnswer
 			current.byProxy = old.byProxy
 			current.clientFailures = old.clientFailures
-			current.clientsFailSince = old.clientsFailSince
 			current.allServersSilent = old.allServersSilent
 		} else if spec.Passive { // a passive check sends no event until it has seen traffic
 			current.Check = status.Check{State: checks.Abstains, Detail: "no evidence yet"}
@@ -106,9 +104,13 @@ func (c *Checks) Configure() {
 // Apply takes a check's new state, and returns the services that use the check.
 func (c *Checks) Apply(event checks.Event) []string {
 	current := c.byID[event.ID]
-	clientsChanged := current != nil && current.noteClientFailures(&event)
+	clientsChanged := current != nil && current.clientFailures != event.ClientFailures
+	if clientsChanged {
+		current.clientFailures = event.ClientFailures
+	}
 	if current != nil && current.differsOnlyBehindProxy(status.CheckOf(event), clientsChanged) {
 		current.ServersFailing = event.ServersFailing
+		current.ClientsFailToo = event.ClientsFailToo
 		return current.users
 	}
 	c.node.Record(slog.LevelInfo, status.Checked(event))
@@ -129,8 +131,9 @@ func (c *Checks) Apply(event checks.Event) []string {
 // differsOnlyBehindProxy reports whether a proxy has only begun or ceased to count failed checks of its servers, or failed clients.
 // That is no change of the health check, so it is not worth a record in the journal.
 func (c *check) differsOnlyBehindProxy(next status.Check, clientsChanged bool) bool {
-	differs := clientsChanged || next.ServersFailing != c.ServersFailing
+	differs := clientsChanged || next.ServersFailing != c.ServersFailing || next.ClientsFailToo != c.ClientsFailToo
 	next.ServersFailing = c.ServersFailing
+	next.ClientsFailToo = c.ClientsFailToo
 	next.Detail = c.Detail
 	return differs && next == c.Check
 }

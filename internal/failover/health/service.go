@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"rhid/checks"
+	"rhid/cluster"
 	"rhid/internal/config"
 	"rhid/internal/config/model"
 	"rhid/internal/failover/status"
@@ -39,6 +40,8 @@ type Result struct {
 	Reason         services.Reason
 	GroupRecovered bool // the checks of the service's groups have just passed again
 	LacksServers   bool // the service is down because its proxy has reported that too few servers are up
+	// IndirectCause is set if the service is down only for a sign that may follow it to the next node.
+	IndirectCause cluster.ProxyFailureCause
 
 	depends checks.Dependency
 }
@@ -97,15 +100,20 @@ func (s *Service) Update() Result {
 	if code == services.CodePoolDown {
 		r.Reason = s.nameFailedChecks(r.Reason)
 	}
-	if link, why := s.checks.failedLink(conf.Conf, model.EffectDown); link != nil && health >= services.HealthLimited {
-		r = Result{Health: services.HealthDown, Reason: why, depends: s.checks.linkBlame[link.Conf.Name]}
+	failedLink, why := s.checks.failedLink(conf.Conf, model.EffectDown)
+	if failedLink != nil && health >= services.HealthLimited {
+		r = Result{Health: services.HealthDown, Reason: why, depends: s.checks.linkBlame[failedLink.Conf.Name]}
 	}
 	hadFaults := s.GroupFaults != nil
-	if group := s.updateGroupChecks(); group.Health < r.Health {
+	group := s.updateGroupChecks()
+	if group.Health < r.Health {
 		r = group
 	}
 	s.Outcome.Blame = r.depends
 	r.LacksServers = r.Health == services.HealthDown && r.Reason.Code == code && s.failsOnlyByProxy()
+	if hasOtherFault := failedLink != nil || group.Health == services.HealthDown; health == services.HealthDown && !hasOtherFault {
+		r.IndirectCause = s.indirectCause()
+	}
 	r.GroupRecovered = hadFaults && s.GroupFaults == nil
 	return r
 }
@@ -132,6 +140,11 @@ func (s *Service) OnBackups() bool {
 // ServersFailing reports whether a health check finds that the proxy's servers fail their checks, and are not marked down yet.
 func (s *Service) ServersFailing() bool {
 	return slices.ContainsFunc(s.view.Model.Members, func(id string) bool { return s.checks.byID[id].ServersFailing })
+}
+
+// ClientsFailWithServers reports whether such servers have failed a client too.
+func (s *Service) ClientsFailWithServers() bool {
+	return slices.ContainsFunc(s.view.Model.Members, func(id string) bool { return s.checks.byID[id].ClientsFailToo })
 }
 
 // AllServersSilent reports whether a health check finds that neither the proxy's active servers nor its backups answer.

@@ -61,7 +61,10 @@ type Service struct {
 
 	PartialLoss PartialLoss
 	BehindProxy BehindProxy
-	Tried       []control.TriedPlace // the record of attempts
+	// NoActiveServersSince is since when every node has had only backup servers or none, once that must page.
+	NoActiveServersSince time.Time
+
+	Tried []control.TriedPlace // the record of attempts
 
 	// NeverReached lists the VIPs whose path probes from this node are lost, and are not known to have ever passed.
 	NeverReached []netip.Prefix
@@ -134,7 +137,9 @@ type Check struct {
 	DownSince   time.Time // when the check was last reported to be down; zero in any other state
 
 	ServersFailing bool
+	ClientsFailToo bool
 	ProgramIsGone  bool
+	Indirect       bool
 }
 
 // Downtime is the time in which a service's clients were not served, as this node has seen it.
@@ -162,6 +167,7 @@ func CheckOf(e checks.Event) Check {
 	c := Check{
 		State: e.State, Degraded: e.Degraded, Full: e.Full, MayHang: e.MayHang, OnBackups: e.OnBackups, Exited: e.Exited,
 		Maintenance: e.Maintenance, Detail: e.Why, ServersFailing: e.ServersFailing, ProgramIsGone: e.ProgramIsGone,
+		ClientsFailToo: e.ClientsFailToo, Indirect: e.Indirect,
 	}
 	if e.Blind {
 		c.Blind = e.At

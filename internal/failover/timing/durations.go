@@ -118,14 +118,19 @@ const (
 	// SlowProxy is how long an active node waits for a site peer's proxy to notice dead servers, while the backups serve its clients.
 	// It outlasts HAProxy's default timers twice.
 	SlowProxy = 30 * time.Second
-	// ProxyFailureNoticed is how long clients have failed behind a proxy, at the least, when its counters show that.
+	// NoActiveServers is how long no node may have an active server, after the announcer has given way, before an operator is paged.
+	// With that wait, it outlasts a server that is silent for 15 s.
+	NoActiveServers = 6 * time.Second
+	// ServerRetest is how long after a restart a health check that passes needs to test the servers again.
+	ServerRetest = 3 * time.Second
+	// ProxyFailureNoticed is about how long clients have failed behind a proxy when a health check reports that.
 	ProxyFailureNoticed = time.Second
 	// ProxyFailureLasts is how long a node must report such clients before an alarm is raised.
 	ProxyFailureLasts = 2 * time.Second
 	// ProxyFailurePause is how long that alarm outlasts the report. After a move, the next node notices the same failure in that time.
 	ProxyFailurePause = 2500 * time.Millisecond
-	// SourcePortsPause replaces ProxyFailurePause for a lack of source ports, which comes in bursts.
-	SourcePortsPause = 10 * time.Second
+	// BurstPause replaces ProxyFailurePause for a lack of source ports and for stalls, which come in bursts.
+	BurstPause = 10 * time.Second
 )
 
 // These durations are for handovers.

@@ -50,7 +50,9 @@ func (v *VIP) judgeNeedlessAlarm() {
 		return
 	}
 	exception := NoException
-	if other := v.findAlarm(isNotAboutStrangers); other != nil {
+	if v.w.isAboutBackupsEverywhere(alarm) {
+		exception = Accepted
+	} else if other := v.findAlarm(isNotAboutStrangers); other != nil {
 		alarm = other
 	} else if v.strangersExplainReport(alarmBound) {
 		exception = Accepted

@@ -3,6 +3,9 @@ package sim
 import (
 	"slices"
 	"time"
+
+	"rhid/internal/alarm"
+	"rhid/internal/api/control"
 )
 
 // This file has the servers behind each host's proxy, and what a health check with watch_servers learns of them.
@@ -47,7 +50,7 @@ func (s *proxyServers) failClients() bool {
 }
 
 func (s *proxyServers) hasFault() bool {
-	return s.state != allServers || s.hang || s.behind.fault != noProxyFault
+	return s.state != allServers || s.hang || s.behind.isFaulty()
 }
 
 // LoseServers fails the servers behind the proxy of all a host's services, or repairs them. The backup servers may stay up.
@@ -110,6 +113,13 @@ func (w *World) reportServers(h *Host, state serverState) {
 	if h.On && changes {
 		w.driver.ChecksChanged(h)
 	}
+}
+
+// isAboutBackupsEverywhere reports whether an alarm rightly says that no running host has an active server. The simulator's backups serve
+// the clients, but no node can tell them from a page of apology.
+func (w *World) isAboutBackupsEverywhere(a *control.Alarm) bool {
+	hasActiveServers := func(h *Host) bool { return h.On && h.servers.state == allServers }
+	return a.Cause == alarm.CauseNoActiveServers && !slices.ContainsFunc(w.Hosts, hasActiveServers)
 }
 
 // yieldsOnBackups reports whether a host has only backup servers, while another host that could serve has active ones.

@@ -314,8 +314,10 @@ func (p *checker) Events() <-chan checks.Event { return p.events }
 func (p *checker) Timeouts() <-chan string     { return nil }
 func (p *checker) Progress() uint64            { return 0 }
 
-func (p *checker) Feed(string, checks.Counts, time.Time) bool  { return false }
-func (p *checker) Recent(string) []checks.Result               { return nil }
+func (p *checker) Feed(string, checks.Counts, time.Time) bool { return false }
+func (p *checker) Recent(string) []checks.Result              { return nil }
+func (*checker) TestServers(_, _ string)                      {}
+
 func (*checker) ProxyServers() map[string]*checks.ProxyServers { return nil }
 
 func (p *checker) Expiring() map[string]string { return nil }
