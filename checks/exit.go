@@ -14,6 +14,8 @@ import (
 // The kernel reports an exit only after it has closed the process's sockets, which takes up to a second for a large proxy. Its
 // listeners close last, so a probe gets neither an answer nor a refusal meanwhile. While a probe waits, the Runner therefore
 // also asks whether the process has been killed.
+//
+// All checks that name one process share one watch of it, because a proxy may have hundreds of checks.
 
 const (
 	// quickInterval is the time between the probes that follow an exit. They show that the program is gone, and then that it is back.
@@ -29,13 +31,23 @@ const (
 	slowExitTime = 100 * time.Millisecond
 )
 
+// watchedProcess is a process that one or more checks have named. The Runner's lock guards it.
+type watchedProcess struct {
+	pid    int
+	checks map[*entry]bool
+	end    func() // ends the watch, when the last check has left it
+
+	probes    map[*run]bool // those of its checks that are in flight
+	killTimer *time.Timer   // starts the next look at the process; it is set while there are such probes
+}
+
 // exitWatch is a check's watch of a process.
 type exitWatch struct {
-	pid      int       // 0 if no process is known to run
-	stop     func()    // nil if that process cannot be watched
-	failure  string    // why it cannot
-	exitedAt time.Time // when the last process exited; zero once another is watched
-	killed   int       // that process, if it was found killed before its exit
+	pid      int             // 0 if no process is known to run
+	process  *watchedProcess // nil if that process cannot be watched
+	failure  string          // why it cannot
+	exitedAt time.Time       // when the last process exited; zero once another is watched
+	killed   int             // that process, if it was found killed before its exit
 }
 
 // isKilled reports whether a probe has named the process that was killed. That process still seems to run until its exit.
@@ -43,13 +55,17 @@ func (w *exitWatch) isKilled(pid int, now time.Time) bool {
 	return pid != 0 && pid == w.killed && w.isRecent(now)
 }
 
-func (w *exitWatch) release() {
-	if w.stop != nil {
-		w.stop()
+// releaseProcess ends a check's watch of a process.
+func (e *entry) releaseProcess() {
+	if p := e.exit.process; p != nil {
+		delete(p.checks, e)
+		if len(p.checks) == 0 {
+			p.end()
+		}
 	}
-	w.pid = 0
-	w.stop = nil
-	w.failure = ""
+	e.exit.pid = 0
+	e.exit.process = nil
+	e.exit.failure = ""
 }
 
 // probesQuickly reports whether a check is still up although its process has just exited.
@@ -79,11 +95,11 @@ func (r *Runner) watchProcess(e *entry, pid int, now time.Time) {
 		return
 	}
 	hadFailed := e.exit.failure != ""
-	e.exit.release()
+	e.releaseProcess()
 	if pid == 0 {
 		return
 	}
-	stop, err := procexit.Watch(pid, func() { r.processExited(e, pid) })
+	process, err := r.watchOf(pid)
 	switch {
 	case errors.Is(err, procexit.ErrExited): // It has exited since the probe, or its workers answer for a moment longer.
 		if e.exit.exitedAt.IsZero() {
@@ -95,61 +111,100 @@ func (r *Runner) watchProcess(e *entry, pid int, now time.Time) {
 		}
 		e.exit = exitWatch{pid: pid, failure: err.Error()}
 	default:
-		e.exit = exitWatch{pid: pid, stop: stop}
+		process.checks[e] = true
+		e.exit = exitWatch{pid: pid, process: process}
 	}
 }
 
-// processExited has a check probed at once, unless it has been removed or watches another process by now.
-func (r *Runner) processExited(e *entry, pid int) {
+// watchOf returns the watch of a process, and begins it if no check has named that process yet.
+func (r *Runner) watchOf(pid int) (*watchedProcess, error) {
+	if p := r.processes[pid]; p != nil {
+		return p, nil
+	}
+	p := &watchedProcess{pid: pid, checks: map[*entry]bool{}, probes: map[*run]bool{}}
+	stop, err := procexit.Watch(pid, func() { r.processExited(p) })
+	if err != nil {
+		return nil, err
+	}
+	p.end = func() {
+		stop()
+		delete(r.processes, pid)
+	}
+	r.processes[pid] = p
+	return p, nil
+}
+
+// processExited has the checks that still watch a process probed at once. They start together, and so can share a reading.
+func (r *Runner) processExited(p *watchedProcess) {
 	r.locked(func(now time.Time) {
-		if e.exit.pid != pid || r.ctx.Err() != nil {
+		if r.ctx.Err() != nil {
 			return
 		}
-		e.exit = exitWatch{exitedAt: now}
-		e.next = now
-		r.reschedule(e)
+		for e := range p.checks {
+			e.releaseProcess()
+			e.exit = exitWatch{exitedAt: now}
+			e.next = now
+			r.reschedule(e)
+		}
 	})
 }
 
-// watchForKill looks at a check's process for as long as a probe is in flight. The caller ends that with stop.
-func (r *Runner) watchForKill(inFlight *run) (stop func()) {
-	watch := inFlight.entry.exit
-	if watch.stop == nil {
-		return func() {}
+// watchForKill has a check's process looked at for as long as a probe is in flight. endKillWatch must follow.
+func (r *Runner) watchForKill(inFlight *run) {
+	p := inFlight.entry.exit.process
+	if p == nil {
+		return
 	}
-	ended := make(chan struct{})
-	timer := time.AfterFunc(killCheckInterval, func() {
-		for !procexit.IsKilled(watch.pid) {
-			select {
-			case <-ended:
-				return
-			case <-time.After(killCheckInterval):
+	inFlight.process = p
+	p.probes[inFlight] = true
+	switch {
+	case p.killTimer == nil:
+		p.killTimer = time.AfterFunc(killCheckInterval, func() { r.lookForKill(p) })
+	case len(p.probes) == 1:
+		p.killTimer.Reset(killCheckInterval)
+	}
+}
+
+// endKillWatch notes that a probe has ended.
+func (inFlight *run) endKillWatch() {
+	if p := inFlight.process; p != nil {
+		delete(p.probes, inFlight)
+		if len(p.probes) == 0 {
+			p.killTimer.Stop()
+		}
+	}
+}
+
+// lookForKill asks once whether a process has been killed, for all the probes that wait for it.
+func (r *Runner) lookForKill(p *watchedProcess) {
+	isKilled := procexit.IsKilled(p.pid)
+	r.locked(func(now time.Time) {
+		if r.ctx.Err() != nil || len(p.checks) == 0 || len(p.probes) == 0 {
+			return
+		}
+		p.killTimer.Reset(killCheckInterval)
+		for inFlight := range p.probes {
+			if isKilled && inFlight.killSeenAt.IsZero() {
+				inFlight.killSeenAt = now
+			}
+			if !inFlight.killSeenAt.IsZero() && now.Sub(inFlight.killSeenAt) >= slowExitTime {
+				r.processKilled(inFlight, now)
 			}
 		}
-		select {
-		case <-ended:
-		case <-time.After(slowExitTime):
-			r.processKilled(inFlight, watch.pid)
-		}
 	})
-	return func() {
-		timer.Stop()
-		close(ended)
-	}
 }
 
 // processKilled records a failure in place of a probe that still waits for the killed process.
-func (r *Runner) processKilled(inFlight *run, pid int) {
-	r.locked(func(now time.Time) {
-		e := inFlight.entry
-		if e == nil || e.run != inFlight || inFlight.void || e.exit.pid != pid || r.ctx.Err() != nil {
-			return
-		}
-		e.exit.release()
-		e.exit = exitWatch{exitedAt: now, killed: pid}
-		res := Failf(CauseRefused, "process %d has been killed", pid).Result("")
-		res.NoProxy = true
-		res.setTimes(inFlight.start)
-		r.recordProbe(e, res, now)
-	})
+func (r *Runner) processKilled(inFlight *run, now time.Time) {
+	e := inFlight.entry
+	if e == nil || inFlight.void || e.exit.process != inFlight.process {
+		return
+	}
+	pid := e.exit.pid
+	e.releaseProcess()
+	e.exit = exitWatch{exitedAt: now, killed: pid}
+	res := Failf(CauseRefused, "process %d has been killed", pid).Result("")
+	res.NoProxy = true
+	res.setTimes(inFlight.start)
+	r.recordProbe(e, res, now)
 }

@@ -119,6 +119,44 @@ func TestExitIsReportedAtOnceAndDoesNotCountTowardsFall(t *testing.T) {
 	}
 }
 
+func TestChecksShareOneWatchOfAProcess(t *testing.T) {
+	running, kill := startSleeper(t)
+	program := &watchedProgram{result: running}
+	r := NewRunner(slog.New(slog.DiscardHandler), RunnerOptions{})
+	timing := Timing{Interval: 10 * time.Millisecond, Timeout: time.Minute, Rise: 1, Fall: 1_000_000}
+	var specs []Spec
+	for _, id := range []string{"atm", "pos", "web"} {
+		specs = append(specs, Spec{ID: id, Prober: program, Timing: timing})
+	}
+	if err := r.Update(specs); err != nil {
+		t.Fatal(err)
+	}
+	runUntilCleanup(t, r)
+	for range specs {
+		wantEvent(t, r, Up, false)
+	}
+	r.locked(func(time.Time) {
+		if p := r.processes[running.PID]; p == nil || len(p.checks) != len(specs) {
+			t.Errorf("got the watch %+v, want one for all checks", p)
+		}
+	})
+
+	remaining := specs[1:] // The watch must outlast a check that is removed.
+	if err := r.Update(remaining); err != nil {
+		t.Fatal(err)
+	}
+	program.answer(Result{Cause: CauseRefused})
+	kill()
+	for range remaining {
+		wantEvent(t, r, Up, true)
+	}
+	r.locked(func(time.Time) {
+		if len(r.processes) > 0 {
+			t.Errorf("the watches %v have outlasted the process", r.processes)
+		}
+	})
+}
+
 func TestExitThatNoProbeConfirmsIsNotReported(t *testing.T) {
 	for name, res := range map[string]Result{
 		"a worker still answers":     {OK: true},

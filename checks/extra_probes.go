@@ -12,7 +12,9 @@ const ConfirmedInterval = heartbeat
 func (r *Runner) nextProbe(e *entry, now time.Time) time.Time {
 	switch {
 	case e.probesQuickly(now):
-		return sooner(e.slot(now), now.Add(max(quickInterval, time.Duration(len(r.entries))*quickIntervalPerCheck)))
+		// The probes keep the check's phase, so that the checks of one proxy still share their readings.
+		step := max(quickInterval, time.Duration(len(r.entries))*quickIntervalPerCheck)
+		return sooner(e.slot(now), slotAfter(now, e.phase, step))
 	case e.stats.Last.Confirmed:
 		return sooner(e.slot(now), slotAfter(now, e.phase, ConfirmedInterval))
 	default:

@@ -142,10 +142,9 @@ func (r *Runner) launch(ctx context.Context, e *entry, together *tick.Tick, now 
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	inFlight := &run{entry: e, start: now, giveUp: now.Add(timeout + grace(timeout)), cancel: cancel}
 	e.run = inFlight
-	stopWatching := r.watchForKill(inFlight)
+	r.watchForKill(inFlight)
 	r.probes.Go(func() {
 		defer cancel()
-		defer stopWatching()
 		res := r.probeRecovering(ctx, p)
 		if !res.OK && !res.Blind && r.opts.FirewallReloading != nil && r.opts.FirewallReloading() {
 			res = Blindf("this host's firewall is being reloaded (%s)", res.Detail).Result("")
@@ -170,6 +169,7 @@ func (r *Runner) probeRecovering(ctx context.Context, p Prober) (res Result) {
 // conclude processes the result of a finished probe.
 func (r *Runner) conclude(inFlight *run, res Result, now time.Time) {
 	r.noticeStall(now)
+	inFlight.endKillWatch()
 	e := inFlight.entry // a reload may have replaced or removed the entry since the probe started
 	if e == nil {
 		maps.DeleteFunc(r.left, func(_ string, left *run) bool { return left == inFlight })
@@ -281,7 +281,7 @@ func (r *Runner) stop() {
 	r.mu.Lock()
 	for _, e := range r.entries {
 		holderOf(e.spec.Prober).Release()
-		e.exit.release()
+		e.releaseProcess()
 	}
 	r.mu.Unlock()
 	done := make(chan struct{})

@@ -71,6 +71,8 @@ type Runner struct {
 	wakeAt     time.Time       // the scheduler's next pass
 	lastBeat   time.Time
 	origin     time.Time // base of all phases, set when Run starts
+
+	processes map[int]*watchedProcess // by PID
 }
 
 type entry struct {
@@ -100,18 +102,22 @@ type run struct {
 	settled bool // timed out: its result is ignored unless it has Counts
 	void    bool // started for an earlier Spec: its result is ignored
 	stalled bool // the process stalled while it ran
+
+	process    *watchedProcess // the process that its check watched when it started, or nil
+	killSeenAt time.Time       // when that process was first seen to be killed
 }
 
 // NewRunner returns a Runner that logs probes at debug level and state changes at info level.
 func NewRunner(log *slog.Logger, opts RunnerOptions) *Runner {
 	return &Runner{
-		log:      log,
-		opts:     opts,
-		events:   make(chan Event),
-		timeouts: make(chan string, maxTimeouts),
-		wakeUp:   make(chan struct{}, 1),
-		entries:  map[string]*entry{},
-		left:     map[string]*run{},
+		log:       log,
+		opts:      opts,
+		events:    make(chan Event),
+		timeouts:  make(chan string, maxTimeouts),
+		wakeUp:    make(chan struct{}, 1),
+		entries:   map[string]*entry{},
+		left:      map[string]*run{},
+		processes: map[int]*watchedProcess{},
 	}
 }
 
@@ -242,7 +248,7 @@ func (r *Runner) begin(e *entry, now time.Time) {
 func (r *Runner) drop(e *entry) {
 	e.abandon()
 	holderOf(e.spec.Prober).Release()
-	e.exit.release()
+	e.releaseProcess()
 	e.event = nil
 	delete(r.entries, e.spec.ID)
 	if e.run != nil {

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"rhid/checks"
 	"rhid/checks/internal/tick"
@@ -97,7 +98,8 @@ type statsReader struct {
 	portNames  portBackendNames
 	listed     listedBackends
 
-	worker workerProcess // the sender of the last answer at the socket
+	worker      workerProcess // the sender of the last answer at the socket
+	readEndedAt time.Time     // when the last request for the statistics ended, which may have been a shared one
 }
 
 func (a *accessOptions) reader(t checks.Target) (*statsReader, error) {
@@ -135,13 +137,14 @@ func (r *statsReader) read(ctx context.Context) (b *backendStats, row *statsRow,
 }
 
 func (r *statsReader) readBackend(ctx context.Context) (b *backendStats, f *checks.Failure) {
-	b = r.readShared(ctx)
-	if b == nil {
+	b, f = r.readShared(ctx)
+	if b == nil && f == nil {
 		if r.Socket != "" {
 			b, f = r.readSocket(ctx)
 		} else {
 			b, f = r.readPage(ctx)
 		}
+		r.readEndedAt = time.Now()
 	}
 	if f == nil && b.frontend.belowBackend && !r.frontendRequired {
 		// Over the socket, the name does not find a frontend that is declared below its backend. Ignore the
@@ -160,13 +163,22 @@ func (r *statsReader) parse(ctx context.Context, s *reply) (*backendStats, *chec
 		return nil, s.failed
 	}
 	b, err := readBackendStats(s.in, r.Backend, r.frontend, r.listed.further...)
-	switch {
-	case err != nil && (ctx.Err() != nil || errors.Is(err, os.ErrDeadlineExceeded)): // the socket's deadline may fire before ctx
-		return nil, checks.NetFailure(ctx, err, "connected, but not all of HAProxy's statistics came within "+r.target.Within())
-	case err != nil:
+	if late := r.timeoutFailure(ctx, err); late != nil {
+		return nil, late
+	}
+	if err != nil {
 		return nil, checks.Failf(checks.CauseAnswer, "%s", checks.Cut(err.Error(), 200))
 	}
 	return b, nil
+}
+
+// timeoutFailure explains an error in reading the statistics if the probe's time has run out. Otherwise it returns nil.
+func (r *statsReader) timeoutFailure(ctx context.Context, err error) *checks.Failure {
+	isLate := ctx.Err() != nil || errors.Is(err, os.ErrDeadlineExceeded) // The socket's deadline may fire before ctx.
+	if err == nil || !isLate {
+		return nil
+	}
+	return checks.NetFailure(ctx, err, "connected, but not all of HAProxy's statistics came within "+r.target.Within())
 }
 
 type rateOptions struct {

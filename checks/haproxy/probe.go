@@ -174,7 +174,7 @@ func (o *options) newProbe(t checks.Target) (*prober, error) {
 	p := &prober{statsReader: r, options: o, histories: map[string]*backendHistory{}, clientPorts: t.Clients}
 	p.testsFrom = checks.Target{Source: t.Source, Device: t.Device, Mark: t.Mark}
 	if o.Socket != "" && t.Clients != nil {
-		p.silence = newSilenceWatch(t.Clients)
+		p.silence = newSilenceWatch(sharedSources.watcherOf(o.Socket), t.Clients)
 	}
 	return p, nil
 }
@@ -196,11 +196,10 @@ func (p *prober) evaluateWithAcceptQueue(ctx context.Context) checks.Result {
 	if p.silence == nil {
 		return p.evaluate(ctx)
 	}
-	firstSample := p.silence.beginProbe()
+	p.silence.beginProbe()
 	res := p.evaluate(ctx)
-	firstSample.Stop()
 	if res.NoProxy || res.MayHang {
-		return p.silence.unanswered(res, p.statsReader.Socket)
+		return p.silence.unanswered(res, p.statsReader.Socket, p.readEndedAt)
 	}
 	return p.silence.answered(res, p.worker, loadOf(p.backends))
 }

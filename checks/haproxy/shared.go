@@ -2,23 +2,28 @@ package haproxy
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
 	"sync"
 	"time"
 
+	"rhid/checks"
 	"rhid/checks/internal/tick"
 	"rhid/checks/probe"
 )
 
 // This file reads a HAProxy once for all its checks. The scheduler starts their probes together, and the first of them
 // asks for the full statistics. See package tick.
+//
+// The checks also share a failure to get an answer. If each of them asked again by itself, hundreds of requests would wait for a proxy
+// that is already slow, and keep it from answering in time after its recovery.
 
 const (
 	// requestCost is what a request for one backend costs HAProxy, as a multiple of that backend's part of the full statistics.
 	requestCost = 5
-	// shareBackoff is how long the checks send their own requests after a shared reading has failed.
+	// shareBackoff is how long the checks send their own requests after the full statistics have proved unusable.
 	shareBackoff = 10 * time.Second
 	// sourceIdle is the time until an unused source is forgotten.
 	sourceIdle = 10 * time.Minute
@@ -33,6 +38,8 @@ type sourceState struct {
 
 	process        processInfo
 	processAskedAt time.Time
+
+	watcher *watcher // only for a socket
 }
 
 type sourceCache struct {
@@ -54,14 +61,27 @@ func (c *sourceCache) source(key string, now time.Time) *sourceState {
 	return source
 }
 
-// fullReading is the full statistics of one moment. It is never changed.
+// watcherOf returns the watcher of the HAProxy that has this runtime socket.
+func (c *sourceCache) watcherOf(socket string) *watcher {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	source := c.source(socket, time.Now())
+	if source.watcher == nil {
+		source.watcher = newWatcher()
+	}
+	return source.watcher
+}
+
+// fullReading is the outcome of one request for the full statistics. It is never changed.
 type fullReading struct {
-	stats  statistics
-	worker workerProcess
+	stats   statistics // After a failure, it has only the proxies that came before.
+	worker  workerProcess
+	endedAt time.Time
+	failure *checks.Failure // HAProxy has refused the request, or has not answered it in time.
 }
 
 // readIfCheaper calls fetch if the full statistics cost less than a request from each of the probes, and else returns nil.
-// fetch returns nil when it fails.
+// fetch returns nil if the answer is unusable.
 func (c *sourceCache) readIfCheaper(key tick.Source, probes int, fetch func() *fullReading) *fullReading {
 	now := time.Now()
 	c.mu.Lock()
@@ -75,9 +95,12 @@ func (c *sourceCache) readIfCheaper(key tick.Source, probes int, fetch func() *f
 	reading := fetch()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if reading == nil {
+	switch {
+	case reading == nil:
 		source.shareFrom = now.Add(shareBackoff)
-	} else {
+	case reading.failure != nil: // Even a part of the answer may show that most proxies have no check.
+		source.proxies = max(source.proxies, len(reading.stats))
+	default:
 		source.proxies = len(reading.stats)
 	}
 	return reading
@@ -94,28 +117,54 @@ func sourceOf(socket string, page *probe.Page, timeout time.Duration) tick.Sourc
 // SharedSource implements tick.Reader.
 func (r *statsReader) SharedSource() tick.Source { return r.source }
 
-// readShared returns the backend from the shared reading. It returns nil if the check must send its own request,
-// which then also yields the message for any failure.
-func (r *statsReader) readShared(ctx context.Context) *backendStats {
+// readShared returns the backend from the shared reading, or that reading's failure. Both are nil if the check must send its own request.
+func (r *statsReader) readShared(ctx context.Context) (*backendStats, *checks.Failure) {
 	reading := tick.Share(ctx, func(probes int) *fullReading {
-		return sharedSources.readIfCheaper(r.source, probes, func() *fullReading { return r.fetchAll(ctx) })
+		reading := sharedSources.readIfCheaper(r.source, probes, func() *fullReading { return r.fetchAll(ctx) })
+		if errors.Is(ctx.Err(), context.Canceled) { // A reload has ended this probe, which says nothing about the other checks.
+			return nil
+		}
+		return reading
 	})
 	if reading == nil {
-		return nil
+		return nil, nil
+	}
+	r.readEndedAt = reading.endedAt
+	if reading.failure != nil {
+		return nil, reading.failure
 	}
 	b := reading.stats.backendWithFrontend(r.Backend, r.frontend, r.listed.further...)
 	if !b.exists() || r.lacksFrontend(b) {
-		return nil
+		return nil, nil
 	}
 	r.worker = reading.worker
-	return b
+	return b, nil
 }
 
-// fetchAll reads the full statistics, or returns nil. It uses at most half of the probe's timeout, which leaves
-// time for the check's own request.
+// fetchAll reads the full statistics, or returns nil if they are unusable. It asks once more after an answer that breaks off,
+// because that is usually the last answer of a process which a reload has replaced.
 func (r *statsReader) fetchAll(ctx context.Context) *fullReading {
-	ctx, cancel := context.WithTimeout(ctx, r.target.Limit/2)
-	defer cancel()
+	// A name may have several addresses, and each check tries them in its own order. One check's failure then says nothing about
+	// the others, so they keep time for requests of their own.
+	sharesFailure := r.Socket != "" || r.target.Addr.IsValid()
+	if !sharesFailure {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, r.target.Limit/2)
+		defer cancel()
+	}
+	reading, err := r.requestAll(ctx)
+	if err != nil && !errors.Is(err, ErrStatsLimit) {
+		reading, err = r.requestAll(ctx)
+	}
+	if err != nil || (reading.failure != nil && !sharesFailure) {
+		return nil
+	}
+	reading.endedAt = time.Now()
+	return reading
+}
+
+// requestAll sends one request for the full statistics. Its error means that HAProxy has sent an unusable answer.
+func (r *statsReader) requestAll(ctx context.Context) (*fullReading, error) {
 	var s *reply
 	if r.Socket != "" {
 		s = r.askSocket(ctx, "show stat")
@@ -124,14 +173,17 @@ func (r *statsReader) fetchAll(ctx context.Context) *fullReading {
 	}
 	defer s.close()
 	if s.failed != nil {
-		return nil
+		return &fullReading{failure: s.failed}, nil
 	}
 	answer := &lastByteReader{in: s.in}
 	stats, err := readProxies(answer, func(string) bool { return true })
-	if err != nil || answer.last != '\n' { // In a line that breaks off, the status would seem to be missing.
-		return nil
+	if late := r.timeoutFailure(ctx, err); late != nil {
+		return &fullReading{stats: stats, failure: late}, nil
 	}
-	return &fullReading{stats: stats, worker: r.worker}
+	if err == nil && answer.last != '\n' { // In a line that breaks off, the status would seem to be missing.
+		err = io.ErrUnexpectedEOF
+	}
+	return &fullReading{stats: stats, worker: r.worker}, err
 }
 
 // lastByteReader remembers the last byte that it has read.

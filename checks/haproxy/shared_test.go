@@ -16,6 +16,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"rhid/checks"
+	"rhid/checks/checktest"
 	"rhid/checks/internal/tick"
 )
 
@@ -122,8 +123,8 @@ func TestHAProxyChecksShareOneReading(t *testing.T) {
 	}{
 		"a whole answer":       {statsText, map[string]int{full: 1, states: 2}},
 		"a backend is missing": {upTo("sql,d"), map[string]int{full: 1, sql: 1, names: 1, states: 2}},
-		"a line breaks off":    {upTo("UP,2,1,50"), map[string]int{full: 1, app: 2, sql: 1, names: 3, states: 2}},
-		"no answer":            {"", map[string]int{full: 1, app: 2, sql: 1, names: 3, states: 2}},
+		"a line breaks off":    {upTo("UP,2,1,50"), map[string]int{full: 2, app: 2, sql: 1, names: 3, states: 2}},
+		"no answer":            {"", map[string]int{full: 2, app: 2, sql: 1, names: 3, states: 2}},
 	} {
 		socket, commands := serveHAProxySocket(t, tt.answer)
 		if diff := cmp.Diff([]bool{true, false, true}, probeTogether(t, socket, "app", "sql", "app")); diff != "" {
@@ -136,6 +137,37 @@ func TestHAProxyChecksShareOneReading(t *testing.T) {
 		if diff := cmp.Diff(tt.want, got); diff != "" {
 			t.Errorf("%s: the requests (-want +got):\n%s", name, diff)
 		}
+	}
+}
+
+// A proxy that is slow must not get a further request from each check, and the next tick must share its reading again.
+func TestHAProxyChecksShareATimeout(t *testing.T) {
+	socket := filepath.Join(t.TempDir(), "s")
+	requests := make(chan net.Conn, 100)
+	checktest.Accept(t, "unix", socket, func(conn net.Conn) { requests <- conn })
+	const ticks = 2
+	for range ticks {
+		ctx, cancel := context.WithTimeout(t.Context(), checktest.ShortLimit)
+		var together tick.Tick
+		var probes sync.WaitGroup
+		for range 5 {
+			p, err := (&options{Socket: socket, Backend: "app"}).newProbe(checks.Target{Limit: checktest.ShortLimit})
+			if err != nil {
+				t.Fatal(err)
+			}
+			joined := together.Join(ctx, p.SharedSource())
+			probes.Go(func() { checktest.WantOutcome(t, p.Probe(joined), "timeout: ...within 300ms") })
+		}
+		together.Close()
+		probes.Wait()
+		cancel()
+	}
+	checktest.Eventually(t, "each tick has sent a request", func() bool { return len(requests) >= ticks })
+	if len(requests) != ticks {
+		t.Errorf("HAProxy has got %d requests, want %d", len(requests), ticks)
+	}
+	for len(requests) > 0 {
+		(<-requests).Close()
 	}
 }
 

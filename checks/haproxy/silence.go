@@ -1,39 +1,34 @@
 package haproxy
 
 import (
-	"context"
 	"sync"
 	"time"
 
 	"rhid/checks"
-	"rhid/internal/sys/beat"
 )
 
-// This file watches a HAProxy whose runtime socket does not answer. The accept queues of its services, and whether its process runs,
-// tell a proxy that has stalled from one whose statistics are only lost. Nothing is sampled while the socket answers.
+// This file judges a HAProxy whose runtime socket does not answer. The accept queues of its services, and whether its process runs,
+// tell a proxy that has stalled from one whose statistics are only lost. The samples come from the watcher.
 
 const (
-	// sampleInterval is the time between two samples, and the time for which a request must be unanswered before the first.
-	sampleInterval = 50 * time.Millisecond
 	// samplingLimit ends the sampling of a check that is no longer probed. The next probe starts it again.
 	samplingLimit = 10 * time.Second
-	// clientSearchInterval is the time between two searches for a client, each of which may walk the kernel's whole table of sockets.
+	// clientSearchInterval is the time between two searches for a client, which may walk the kernel's whole table of sockets.
 	clientSearchInterval = 5 * time.Second
 )
 
-// silenceWatch is the state that a check's probes share with its sampler. A reload of rhid passes it on to the next prober.
+// silenceWatch is the state that one check's probes share with the watcher. A reload of rhid passes it on to the next prober.
 type silenceWatch struct {
-	mu      sync.Mutex
-	ports   checks.ClientPorts
-	report  func(checks.Result) // takes a failure that is found between two results
-	ctx     context.Context     //nolint:containedctx // It ends the sampler when the check is released.
-	release context.CancelFunc
+	watcher *watcher
 
-	workers    workerList
-	askedAt    time.Time // when the latest probe began
-	isAsked    bool      // That probe is still under way.
-	isSilent   bool      // The latest result had no statistics.
-	isSampling bool
+	mu         sync.Mutex
+	ports      checks.ClientPorts
+	report     func(checks.Result) // takes a failure that is found between two results
+	isReleased bool
+
+	askedAt  time.Time // when the latest probe began
+	isAsked  bool      // That probe is still under way.
+	isSilent bool      // The latest result had no statistics.
 
 	worker     runningWorker // at the latest sample
 	signs      proxySigns    // what the samples of this silence have shown
@@ -43,11 +38,23 @@ type silenceWatch struct {
 	view   lastView
 }
 
-func newSilenceWatch(ports checks.ClientPorts) *silenceWatch {
-	w := &silenceWatch{}
-	w.ctx, w.release = context.WithCancel(context.Background())
+func newSilenceWatch(watcher *watcher, ports checks.ClientPorts) *silenceWatch {
+	w := &silenceWatch{watcher: watcher}
 	w.setPorts(ports)
 	return w
+}
+
+// release ends the sampling for good.
+func (w *silenceWatch) release() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.isReleased = true
+}
+
+func (w *silenceWatch) clientPorts() checks.ClientPorts {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.ports
 }
 
 func (w *silenceWatch) setPorts(ports checks.ClientPorts) {
@@ -63,23 +70,23 @@ func (w *silenceWatch) setReport(report func(checks.Result)) {
 	w.report = report
 }
 
-// beginProbe notes a request for the statistics. The caller must stop the returned timer when the request has ended.
-func (w *silenceWatch) beginProbe() *time.Timer {
+// beginProbe notes a request for the statistics. A call of answered or unanswered must follow.
+func (w *silenceWatch) beginProbe() {
 	w.mu.Lock()
-	defer w.mu.Unlock()
 	w.askedAt = time.Now()
 	w.isAsked = true
-	return time.AfterFunc(sampleInterval, w.sampleWhileSilent)
+	w.mu.Unlock()
+	w.watcher.awaitAnswer(w)
 }
 
 // answered takes the result of a probe that HAProxy has answered, and returns the check's result.
 func (w *silenceWatch) answered(res checks.Result, worker workerProcess, load clientLoad) checks.Result {
+	w.watcher.noteAnswer(w, worker)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	now := time.Now()
 	w.isAsked = false
 	w.isSilent = false
-	w.workers = w.workers.with(worker)
 	w.worker = runningWorker{}
 	w.signs = proxySigns{}
 	w.searchedAt = time.Time{}
@@ -88,35 +95,32 @@ func (w *silenceWatch) answered(res checks.Result, worker workerProcess, load cl
 	return w.failIfStalled(res, now)
 }
 
-// unanswered takes the result of a probe that has got no statistics, and returns the check's result.
-func (w *silenceWatch) unanswered(res checks.Result, socket string) checks.Result {
+// unanswered takes the result of a probe that has got no statistics, and returns the check's result. The checks that share a
+// request pass the same time for its end, so that one reading of the listeners serves them all.
+func (w *silenceWatch) unanswered(res checks.Result, socket string, endedAt time.Time) checks.Result {
 	// A probe that has timed out has been sampled meanwhile. If it waited for the kernel now, it would count as another failure.
 	if res.Cause != checks.CauseTimeout {
-		w.lookAtPorts()
+		w.lookAtPorts(endedAt)
 	}
+	worker := w.watcher.knownWorkers().findRunning()
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	now := time.Now()
 	w.isAsked = false
 	w.isSilent = w.signs.listens
-	if w.isSilent {
-		go w.sampleWhileSilent()
-	} else {
+	if !w.isSilent {
 		w.stalls.endStall()
 	}
 	signs := w.signs
 	signs.socket = socket
-	signs.pid = w.workers.findRunning().pid
+	signs.pid = worker.pid
 	return w.failIfStalled(w.view.explain(res, signs, now), now)
 }
 
-func (w *silenceWatch) lookAtPorts() {
-	w.mu.Lock()
-	ports := w.ports
-	w.mu.Unlock()
-	_, listens := ports.Queue(time.Now())
+func (w *silenceWatch) lookAtPorts(refusedAt time.Time) {
+	_, listens := w.clientPorts().Queue(refusedAt)
 	if listens { // Without a listener HAProxy has exited, and no time must be lost.
-		w.searchForClient(ports)
+		w.searchForClient()
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -124,7 +128,7 @@ func (w *silenceWatch) lookAtPorts() {
 }
 
 // searchForClient finds out whether the ports have a client, and whose it is, unless that was done recently.
-func (w *silenceWatch) searchForClient(ports checks.ClientPorts) {
+func (w *silenceWatch) searchForClient() {
 	w.mu.Lock()
 	isDue := time.Since(w.searchedAt) >= clientSearchInterval
 	if isDue {
@@ -134,12 +138,13 @@ func (w *silenceWatch) searchForClient(ports checks.ClientPorts) {
 	if !isDue {
 		return
 	}
-	client, found := ports.FindClient()
+	client, found := w.clientPorts().FindClient()
+	workers := w.watcher.knownWorkers()
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.isAsked || w.isSilent {
 		w.signs.hasClient = found
-		w.signs.portsAreForeign = client.IsOpen && len(w.workers) > 0 && !w.workers.haveUser(client.Owner)
+		w.signs.portsAreForeign = client.IsOpen && len(workers) > 0 && !workers.haveUser(client.Owner)
 	}
 }
 
@@ -148,64 +153,46 @@ func (w *silenceWatch) failIfStalled(res checks.Result, now time.Time) checks.Re
 	if !w.stalls.givesWay(now) {
 		return res
 	}
-	return checks.Result{Cause: checks.CauseTimeout, Detail: w.stalls.why, Stalled: true, NoProxy: true, Servers: res.Servers, PID: res.PID}
-}
-
-// sampleWhileSilent samples until HAProxy answers. It returns at once if another call is doing so.
-func (w *silenceWatch) sampleWhileSilent() {
-	w.mu.Lock()
-	isRunning := w.isSampling
-	w.isSampling = true
-	w.mu.Unlock()
-	if isRunning {
-		return
-	}
-	// All checks sample at the same moments, so that they share one reading of the listeners.
-	for due := time.Now(); w.continueSampling(); {
-		w.sample(due)
-		due = beat.Phase(0).Next(time.Now(), sampleInterval)
-		select {
-		case <-w.ctx.Done():
-		case <-time.After(time.Until(due)):
-		}
+	return checks.Result{
+		Cause: checks.CauseTimeout, Detail: w.stalls.why, Stalled: true, NoProxy: true, Indirect: !w.stalls.isHung,
+		Servers: res.Servers, PID: res.PID,
 	}
 }
 
-func (w *silenceWatch) continueSampling() bool {
+// needsSamples reports whether the check is still probed, and has no answer.
+func (w *silenceWatch) needsSamples() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	isProbed := w.isAsked || (w.isSilent && time.Since(w.askedAt) < samplingLimit)
-	w.isSampling = isProbed && w.ctx.Err() == nil
-	return w.isSampling
+	return isProbed && !w.isReleased
 }
 
-// sample looks at the accept queues and the process, and reports at once when the proxy must give way.
-func (w *silenceWatch) sample(notBefore time.Time) {
-	w.mu.Lock()
-	ports := w.ports
-	workers := w.workers
-	w.mu.Unlock()
-	waiting, listens := ports.Queue(notBefore)
-	worker := workers.findRunning()
+// sample adds the check's accept queues to the watcher's look at the process. It reports at once when the proxy must give way, and again
+// when its stall has become a certain hang. The result says whether the proxy listens, and has run since the previous sample.
+func (w *silenceWatch) sample(began time.Time, worker runningWorker) (hasRun bool) {
+	waiting, listens := w.clientPorts().Queue(began)
 
 	w.mu.Lock()
-	now := time.Now()
-	gaveWay := w.stalls.givesWay(now)
-	if w.isAsked || w.isSilent {
-		w.signs.listens = listens
-		w.record(waiting, worker, now)
+	// The sample may have been due for another check, and be too early to say anything about this one's request.
+	isOverdue := w.isAsked && began.Sub(w.askedAt) >= sampleInterval/2
+	if w.isReleased || (!isOverdue && !w.isSilent) {
+		w.mu.Unlock()
+		return false
 	}
-	isRunning := w.signs.ranAt.Equal(now)
-	failure := w.failIfStalled(checks.Result{}, now)
+	before := w.failIfStalled(checks.Result{}, began)
+	w.signs.listens = listens
+	w.record(waiting, worker, began)
+	hasRun = w.signs.ranAt.Equal(began)
+	failure := w.failIfStalled(checks.Result{}, began)
 	report := w.report
 	w.mu.Unlock()
-	if failure.Stalled && !gaveWay && report != nil {
-		failure.Start = now
+
+	isNews := !before.Stalled || (before.Indirect && !failure.Indirect)
+	if failure.Stalled && isNews && report != nil {
+		failure.Start = began
 		report(failure) // It locks the Runner, which may be waiting for w.mu.
 	}
-	if isRunning && listens { // The samples of a stall are never delayed by this.
-		w.searchForClient(ports)
-	}
+	return hasRun && listens
 }
 
 // record adds a sample. The caller holds w.mu.

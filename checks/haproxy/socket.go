@@ -102,12 +102,7 @@ func isNumber(text string) bool { return strings.Trim(text, "0123456789") == "" 
 
 // askSocket sends a command to the runtime socket. Reading the answer fails once ctx ends.
 func (r *statsReader) askSocket(ctx context.Context, command string) *reply {
-	var d net.Dialer
-	conn, err := d.DialContext(ctx, "unix", r.Socket)
-	for errors.Is(err, syscall.EAGAIN) { // the loop ends with ctx, because the dial then returns a different error
-		async.Sleep(ctx, backlogRetry)
-		conn, err = d.DialContext(ctx, "unix", r.Socket)
-	}
+	conn, err := r.dialSocket(ctx)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return failedReply(checks.CauseRefused, "%s does not exist: HAProxy does not run, or has its socket elsewhere", r.Socket)
@@ -131,4 +126,28 @@ func (r *statsReader) askSocket(ctx context.Context, command string) *reply {
 		s.failed = checks.NetFailure(ctx, err, "connected, but could not send within "+r.target.Within())
 	}
 	return s
+}
+
+// dialSocket connects to the runtime socket. The kernel does not say when a full backlog has room again, so one request at a time
+// tries again and again, and the others wait for their turn.
+func (r *statsReader) dialSocket(ctx context.Context) (net.Conn, error) {
+	var d net.Dialer
+	conn, err := d.DialContext(ctx, "unix", r.Socket)
+	if !errors.Is(err, syscall.EAGAIN) {
+		return conn, err
+	}
+	turn := sharedSources.watcherOf(r.Socket).dialTurn
+	select {
+	case turn <- struct{}{}:
+		defer func() { <-turn }()
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+	for { // The loop ends with ctx, because the dial then returns a different error.
+		conn, err = d.DialContext(ctx, "unix", r.Socket)
+		if !errors.Is(err, syscall.EAGAIN) {
+			return conn, err
+		}
+		async.Sleep(ctx, backlogRetry)
+	}
 }

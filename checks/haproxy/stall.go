@@ -56,6 +56,8 @@ type stallRule struct {
 	last    proxySample
 	beganAt time.Time // of the current stall; zero if there is none
 	past    []stall   // within stallWindow, the oldest first
+	// isHung means that the current stall has lasted for stallBudget. A shorter one may still end by itself.
+	isHung bool
 
 	why            string // why the proxy has last given way
 	givesWayUntil  time.Time
@@ -78,6 +80,7 @@ func (r *stallRule) observe(s proxySample) {
 		r.endStall()
 	}
 	r.last = s
+	r.isHung = r.isHung && !hasMoved
 	isOnProbation := s.at.Before(r.probationUntil) && s.isAsked && !s.isUnreadable
 	if !r.isStalling() && (s.waiting > 0 || isOnProbation) {
 		r.beganAt = s.at
@@ -93,6 +96,7 @@ func (r *stallRule) endStall() {
 		r.past = append(r.past, stall{endedAt: r.last.at, length: length})
 	}
 	r.beganAt = time.Time{}
+	r.isHung = false
 }
 
 func (r *stallRule) judge(now time.Time) {
@@ -100,6 +104,7 @@ func (r *stallRule) judge(now time.Time) {
 	if length < shortestStall {
 		return
 	}
+	r.isHung = r.isHung || length >= stallBudget
 	r.past = slices.DeleteFunc(r.past, func(s stall) bool { return now.Sub(s.endedAt) > stallWindow })
 	total := length
 	for _, s := range r.past {

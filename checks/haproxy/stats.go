@@ -1,7 +1,6 @@
 package haproxy
 
 import (
-	"encoding/csv"
 	"errors"
 	"fmt"
 	"io"
@@ -121,15 +120,15 @@ type frontendStats struct {
 	fullListener string
 }
 
-func newFrontendStats(rec []string, columns []string) frontendStats {
-	f := frontendStats{id: proxyID(rec, columns), status: columnValue(rec, columns, "status")}
+func newFrontendStats(rec []string, columns columnIndex) frontendStats {
+	f := frontendStats{id: proxyID(rec, columns), status: columns.value(rec, "status")}
 	// A missing number is 0.
-	f.sessions, _ = strconv.ParseUint(columnValue(rec, columns, "scur"), 10, 31)
-	f.maxconn, _ = strconv.ParseUint(columnValue(rec, columns, "slim"), 10, 31)
-	f.hasMaxconn = columnValue(rec, columns, "slim") != ""
-	f.usesTLS = strings.Trim(columnValue(rec, columns, "ssl_sess"), "0") != ""
-	f.rate, _ = strconv.ParseUint(columnValue(rec, columns, "rate"), 10, 64)
-	f.rateLimit, _ = strconv.ParseUint(columnValue(rec, columns, "rate_lim"), 10, 64)
+	f.sessions, _ = strconv.ParseUint(columns.value(rec, "scur"), 10, 31)
+	f.maxconn, _ = strconv.ParseUint(columns.value(rec, "slim"), 10, 31)
+	f.hasMaxconn = columns.value(rec, "slim") != ""
+	f.usesTLS = strings.Trim(columns.value(rec, "ssl_sess"), "0") != ""
+	f.rate, _ = strconv.ParseUint(columns.value(rec, "rate"), 10, 64)
+	f.rateLimit, _ = strconv.ParseUint(columns.value(rec, "rate_lim"), 10, 64)
 	return f
 }
 
@@ -238,12 +237,10 @@ func exceedsStatsLimit(err error) bool {
 }
 
 // readProxies reads HAProxy's statistics in CSV and returns the wanted proxies. It finds
-// columns by name, because their order is not guaranteed. With ErrStatsLimit, it also returns what came before the limit.
+// columns by name, because their order is not guaranteed. If the answer is too long or breaks off, it also returns what came before.
 func readProxies(in io.Reader, isWanted func(name string) bool) (statistics, error) {
-	r := csv.NewReader(&columnLimiter{in: limitStats(in)})
-	r.ReuseRecord = true
-	r.FieldsPerRecord = -1
-	head, err := r.Read()
+	r := newCSVReader(limitStats(in))
+	head, err := r.read()
 	switch {
 	case errors.Is(err, io.EOF):
 		return nil, errors.New("not the statistics of HAProxy: nothing came")
@@ -254,20 +251,20 @@ func readProxies(in io.Reader, isWanted func(name string) bool) (statistics, err
 	case head[0] != "# pxname":
 		return nil, fmt.Errorf("not the statistics of HAProxy: %s", checks.OneLine([]byte(strings.Join(head, ",")), checks.QuoteLimit))
 	}
-	columns := slices.Clone(head)
+	columns := newColumnIndex(head)
 	for _, need := range []string{"svname", "status", "act", "weight", "stot", "hrsp_2xx", "hrsp_5xx", "econ", "eresp"} {
-		if !slices.Contains(columns, need) {
+		if _, exists := columns[need]; !exists {
 			return nil, fmt.Errorf("the statistics of HAProxy lack the column %s", need)
 		}
 	}
 	return readRows(r, columns, isWanted)
 }
 
-func readRows(r *csv.Reader, columns []string, isWanted func(name string) bool) (statistics, error) {
+func readRows(r *csvReader, columns columnIndex, isWanted func(name string) bool) (statistics, error) {
 	stats := statistics{}
 	secondReply := false // the reply to the separate command for the frontend
 	for position := 1; ; position++ {
-		rec, err := r.Read()
+		rec, err := r.read()
 		if errors.Is(err, io.EOF) {
 			stats.linkPortBackends()
 			return stats, nil
@@ -277,7 +274,7 @@ func readRows(r *csv.Reader, columns []string, isWanted func(name string) bool) 
 			return stats, ErrStatsLimit
 		}
 		if err != nil {
-			return nil, fmt.Errorf("reading the statistics of HAProxy: %w", err)
+			return stats, fmt.Errorf("reading the statistics of HAProxy: %w", err)
 		}
 		name := rec[0]
 		secondReply = secondReply || name == "# pxname"
@@ -308,11 +305,11 @@ func (s statistics) linkPortBackends() {
 	}
 }
 
-func (p *proxyStats) addRow(rec, columns []string, position int) error {
-	name := columnValue(rec, columns, "svname")
-	switch isListener := columnValue(rec, columns, "type") == "3"; {
+func (p *proxyStats) addRow(rec []string, columns columnIndex, position int) error {
+	name := columns.value(rec, "svname")
+	switch isListener := columns.value(rec, "type") == "3"; {
 	case isListener:
-		p.frontend.addListener(name, columnValue(rec, columns, "status"))
+		p.frontend.addListener(name, columns.value(rec, "status"))
 		return nil
 	case name == "FRONTEND":
 		p.frontend = newFrontendStats(rec, columns)
@@ -335,7 +332,27 @@ func (p *proxyStats) addRow(rec, columns []string, position int) error {
 	return nil
 }
 
-func columnValue(rec []string, columns []string, name string) string {
+// columnIndex has the position of each column in a line, by the column's name.
+type columnIndex map[string]int
+
+func newColumnIndex(names []string) columnIndex {
+	columns := make(columnIndex, len(names))
+	for position, name := range slices.Backward(names) { // The first of two equal names counts.
+		columns[name] = position
+	}
+	return columns
+}
+
+// value returns the field of a line that is in the named column, or "" if there is none.
+func (columns columnIndex) value(rec []string, name string) string {
+	if i, exists := columns[name]; exists && i < len(rec) {
+		return rec[i]
+	}
+	return ""
+}
+
+// columnValue is like columnIndex.value, for an answer with few columns.
+func columnValue(rec, columns []string, name string) string {
 	if i := slices.Index(columns, name); i >= 0 && i < len(rec) {
 		return rec[i]
 	}
@@ -362,15 +379,15 @@ func printableValue(raw string) string {
 
 // proxyID returns the proxy's ID, or "" if it is not a number. The ID becomes part of a command, so it must not
 // contain any other text.
-func proxyID(rec []string, columns []string) string {
-	if id := columnValue(rec, columns, "iid"); isNumber(id) {
+func proxyID(rec []string, columns columnIndex) string {
+	if id := columns.value(rec, "iid"); isNumber(id) {
 		return id
 	}
 	return ""
 }
 
-func newStatsRow(rec []string, columns []string) (row statsRow, err error) {
-	get := func(col string) string { return columnValue(rec, columns, col) }
+func newStatsRow(rec []string, columns columnIndex) (row statsRow, err error) {
+	get := func(col string) string { return columns.value(rec, col) }
 	row = statsRow{name: printableValue(get("svname")), status: printableValue(get("status")), tracked: printableValue(get("tracked"))}
 	// A server that tracks another has no check status, but starts as "UP 1/N" like it.
 	tracksUnchecked := row.tracked != "" && strings.HasPrefix(row.status, "UP 1/")
@@ -572,34 +589,4 @@ func (b *backendStats) assumeDown(passes func(*statsRow) bool) (marked int) {
 		b.sum.status = "DOWN"
 	}
 	return marked
-}
-
-// mostColumns is several times the number of columns in HAProxy's statistics.
-const mostColumns = 1000
-
-// columnLimiter fails on a CSV line with more than mostColumns columns. Every column costs the CSV
-// reader memory, even an empty one.
-type columnLimiter struct {
-	in     io.Reader
-	quoted bool
-	commas int // in the current line
-}
-
-func (n *columnLimiter) Read(b []byte) (int, error) {
-	got, err := n.in.Read(b)
-	for _, c := range b[:got] {
-		switch {
-		case c == '"':
-			n.quoted = !n.quoted
-		case n.quoted:
-		case c == '\n':
-			n.commas = 0
-		case c == ',':
-			n.commas++
-		}
-		if n.commas >= mostColumns {
-			return 0, fmt.Errorf("a line has more than %d columns", mostColumns)
-		}
-	}
-	return got, err
 }

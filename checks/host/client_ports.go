@@ -84,20 +84,20 @@ func listenersAt(all *hostnet.Listeners, port hostnet.Port) (found []sockets.Soc
 }
 
 // FindClient implements checks.ClientPorts. It prefers an open connection, and finds none if the kernel does not list the sockets.
+// Checks that share a view also share its walk through the kernel's table of sockets.
 func (c *ClientPorts) FindClient() (client checks.Client, found bool) {
-	listeners := c.view.Listeners(hostnet.Within(time.Second))
-	isClient := func(s sockets.Socket) bool {
-		isAtListener := len(listeners.TCP.OnPort(s.Local.Port())) > 0
-		return isAtListener && slices.ContainsFunc(c.ports, func(port hostnet.Port) bool {
-			return port.VIP.Contains(s.Local.Addr()) && (port.Number == 0 || port.Number == s.Local.Port())
-		})
-	}
-	_ = sockets.SearchTCP(sockets.Connected|sockets.Closed, 0, func(s sockets.Socket) bool {
-		if (s.Owned || s.State == sockets.Closed) && isClient(s) {
-			client = checks.Client{IsOpen: s.Owned, Owner: s.Owner}
-			found = true
+	for local, accepted := range c.view.Accepted(hostnet.Within(time.Second)) {
+		isOwn := func(port hostnet.Port) bool {
+			return (port.Number == 0 || port.Number == local.Port()) && port.VIP.Contains(local.Addr())
 		}
-		return !client.IsOpen
-	})
+		if !slices.ContainsFunc(c.ports, isOwn) {
+			continue
+		}
+		client = checks.Client{IsOpen: accepted.Owned, Owner: accepted.Owner}
+		found = true
+		if client.IsOpen {
+			break
+		}
+	}
 	return client, found
 }

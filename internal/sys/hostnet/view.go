@@ -27,6 +27,7 @@ type View struct {
 	vrf vrf.Name
 
 	listeners       cache[*Listeners]
+	accepted        cache[Accepted]
 	virtualServices cache[[]ipvs.Service]
 	firewall        cache[Firewall]
 	firewallReader  firewallReader
