@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"maps"
+	"runtime"
 	"runtime/debug"
 	"slices"
 	"time"
@@ -136,7 +137,8 @@ func (r *Runner) handleCheck(ctx context.Context, e *entry, together *tick.Tick,
 func (r *Runner) launch(ctx context.Context, e *entry, together *tick.Tick, now time.Time) {
 	timeout := e.spec.Timing.Timeout
 	p := e.spec.Prober
-	if source := sharedSourceOf(p); source != "" {
+	source := sharedSourceOf(p)
+	if source != "" {
 		ctx = together.Join(ctx, source)
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
@@ -145,6 +147,9 @@ func (r *Runner) launch(ctx context.Context, e *entry, together *tick.Tick, now 
 	r.watchForKill(inFlight)
 	r.probes.Go(func() {
 		defer cancel()
+		if source != "" {
+			growStack()
+		}
 		res := r.probeRecovering(ctx, p)
 		if !res.OK && !res.Blind && r.opts.FirewallReloading != nil && r.opts.FirewallReloading() {
 			res = Blindf("this host's firewall is being reloaded (%s)", res.Detail).Result("")
@@ -152,6 +157,15 @@ func (r *Runner) launch(ctx context.Context, e *entry, together *tick.Tick, now 
 		res.setTimes(now)
 		r.locked(func(now time.Time) { r.conclude(inFlight, res, now) })
 	})
+}
+
+// growStack enlarges the stack of a new goroutine to 16 KiB, which is what the probe of a proxy needs. The runtime must adjust every
+// frame when it moves a stack, so this is cheaper now than in the middle of the probe. Hundreds of such probes run four times a second.
+//
+//go:noinline
+func growStack() {
+	var room [8 << 10]byte
+	runtime.KeepAlive(&room)
 }
 
 // probeRecovering turns a panic in a prober into a failed result: a bug in one check must not withdraw the routes

@@ -175,7 +175,10 @@ func (r *statsReader) requestAll(ctx context.Context) (*fullReading, error) {
 	if s.failed != nil {
 		return &fullReading{failure: s.failed}, nil
 	}
-	answer := &lastByteReader{in: s.in}
+	answer := &observedReader{in: s.in}
+	if r.Socket != "" {
+		answer.watcher = sharedSources.watcherOf(r.Socket)
+	}
 	stats, err := readProxies(answer, func(string) bool { return true })
 	if late := r.timeoutFailure(ctx, err); late != nil {
 		return &fullReading{stats: stats, failure: late}, nil
@@ -186,16 +189,20 @@ func (r *statsReader) requestAll(ctx context.Context) (*fullReading, error) {
 	return &fullReading{stats: stats, worker: r.worker}, err
 }
 
-// lastByteReader remembers the last byte that it has read.
-type lastByteReader struct {
-	in   io.Reader
-	last byte
+// observedReader remembers the last byte that it has read, and tells a watcher that the answer is arriving.
+type observedReader struct {
+	in      io.Reader
+	watcher *watcher // nil for the statistics page
+	last    byte
 }
 
-func (r *lastByteReader) Read(b []byte) (int, error) {
+func (r *observedReader) Read(b []byte) (int, error) {
 	n, err := r.in.Read(b)
 	if n > 0 {
 		r.last = b[n-1]
+		if r.watcher != nil {
+			r.watcher.noteProgress()
+		}
 	}
 	return n, err
 }

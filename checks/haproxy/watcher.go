@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"rhid/internal/sys/beat"
@@ -18,6 +19,8 @@ const sampleInterval = 50 * time.Millisecond
 type watcher struct {
 	// dialTurn is held by the one request that waits for room in the socket's backlog.
 	dialTurn chan struct{}
+	// heardAt is when the last part of a shared reading arrived; nil before the first.
+	heardAt atomic.Pointer[time.Time]
 
 	// mu may be held while a silenceWatch is locked, but must not be taken by the holder of such a lock.
 	mu          sync.Mutex
@@ -56,6 +59,9 @@ func (w *watcher) noteAnswer(check *silenceWatch, worker workerProcess) {
 	}
 }
 
+// noteProgress records that a part of the answer for all checks has arrived.
+func (w *watcher) noteProgress() { w.heardAt.Store(new(time.Now())) }
+
 // knownWorkers returns the processes that have answered. The list is never changed.
 func (w *watcher) knownWorkers() workerList {
 	w.mu.Lock()
@@ -66,6 +72,10 @@ func (w *watcher) knownWorkers() workerList {
 // sample passes one look at the process and its listeners to every check that waits.
 func (w *watcher) sample() {
 	defer w.scheduleNextSample()
+	// The statistics of a large proxy take longer than sampleInterval. A proxy that is sending them has not stalled.
+	if heardAt := w.heardAt.Load(); heardAt != nil && time.Since(*heardAt) < sampleInterval {
+		return
+	}
 	w.mu.Lock()
 	waiting := slices.Collect(maps.Keys(w.waiting))
 	workers := w.workers
