@@ -213,7 +213,7 @@ bench-peers: build check-root ## compare with other programs and the last releas
 	RHID_LABS=16 RHID_BIN='$(abspath $(BIN))/rhid' RHID_FIGURES='$(abspath $(DIST))' \
 	  RHID_FIGURES_PAGE='$(if $(filter 1,$(UPDATE)),$(CURDIR)/docs/reference/figures.md)' \
 	  $(GO) test -tags integration,bench -vet=off -count=1 -v -p 1 -timeout $(MEASURE_TIMEOUT) -exec '$(CURDIR)/scripts/in-namespace.sh' \
-	  -run '^(TestHeadline|TestBusyProxy|TestCostOfConnections|TestPeers|TestDeployment|TestDeploymentAtRest|TestFootprint|TestCost|TestCostOfEvidence|TestCostOfStandbyProbes|TestDNSEfficiencyBeside(Gdnsd|Release))$$' ./internal/test/perf/peers ./internal/test/perf/scale ./internal/dns/server
+	  -run '^(TestHeadline|TestBusyProxy|TestCostOfConnections|TestPeers|TestDeployment|TestDeploymentAtRest|TestCostOfManyProxyChecks|TestFootprint|TestCost|TestCostOfEvidence|TestCostOfStandbyProbes|TestDNSEfficiencyBeside(Gdnsd|Release))$$' ./internal/test/perf/peers ./internal/test/perf/scale ./internal/dns/server
 
 demo: build ## five failovers as a client sees them, in about a minute; no root needed
 	$(BIN)/rhid demo

@@ -34,6 +34,9 @@ type clusterSpec struct {
 	options         []string // lines of the cluster section
 	serviceKeys     string   // added to each service, with a comma after each
 	reflect         bool     // the router sends the VIPs' routes back to the nodes
+
+	// With proxy, each service has a backend in its node's HAProxy and a check of it, and all services prefer the first node.
+	proxy bool
 }
 
 type testCluster struct {
@@ -45,6 +48,14 @@ type testCluster struct {
 
 func (c clusterSpec) nodeName(i int) string    { return fmt.Sprintf("h%d", i%c.nodes) }
 func (c clusterSpec) nodeAddress(i int) string { return fmt.Sprintf("10.99.0.%d", 10+i%c.nodes) }
+
+// firstNode returns the index of the node that a service prefers.
+func (c clusterSpec) firstNode(service int) int {
+	if c.proxy {
+		return 0
+	}
+	return service
+}
 
 func vip(i int) string       { return fmt.Sprintf("10.200.%d.%d", i/250, i%250+1) }
 func checkFile(i int) string { return fmt.Sprintf("/etc/rhid/healthy%d", i) }
@@ -65,6 +76,10 @@ nodes:
 	}
 	b.WriteString("checks:\n")
 	for i := range c.ownChecks {
+		if c.proxy {
+			fmt.Fprintf(&b, "  c%d: %s\n", i, proxyCheck(i))
+			continue
+		}
 		if c.tcpChecks {
 			fmt.Fprintf(&b, "  c%d: {type: tcp, address: 'self:%d'}\n", i, checkPort+i)
 			continue
@@ -73,8 +88,12 @@ nodes:
 	}
 	fmt.Fprintf(&b, "  c%d: {type: file, path: %s}\nservices:\n", c.ownChecks, checkFile(c.ownChecks))
 	for i := range c.services {
-		fmt.Fprintf(&b, "  - {name: s%d, vips: [%s/32], check: c%d, %sfailback: {delay: 2s}, order: [%s, %s, %s, %s]}\n",
-			i, vip(i), min(i, c.ownChecks), c.serviceKeys, c.nodeName(i), c.nodeName(i+1), c.nodeName(i+2), c.nodeName(i+3))
+		var order []string
+		for place := range min(c.nodes, nodeCount) {
+			order = append(order, c.nodeName(c.firstNode(i)+place))
+		}
+		fmt.Fprintf(&b, "  - {name: s%d, vips: [%s/32], check: c%d, %sfailback: {delay: 2s}, order: [%s]}\n",
+			i, vip(i), min(i, c.ownChecks), c.serviceKeys, strings.Join(order, ", "))
 	}
 	return b.String()
 }
@@ -157,9 +176,9 @@ func (c *testCluster) awaitRoutes(failed int) {
 			}
 		}
 		for i := range c.services {
-			want := c.nodeAddress(i)
+			want := c.nodeAddress(c.firstNode(i))
 			if i < failed {
-				want = c.nodeAddress(i + 1)
+				want = c.nodeAddress(c.firstNode(i) + 1)
 			}
 			if nextHops[vip(i)] != want {
 				return false
