@@ -73,7 +73,8 @@ func startLimitedProxy(t *testing.T, globalMaxconn int) *limitedProxy {
 
 func (p *limitedProxy) prober(o checks.Options, addr string, port uint16, guard checks.Guard) checks.Prober {
 	p.t.Helper()
-	prober, err := checktest.TypeOf(allTypes(), o).NewProber(o, checks.Target{Host: addr, Port: port, Limit: shortLimit}, checks.Common{Guard: guard})
+	to := checks.Target{Host: addr, Port: port, Limit: shortLimit}
+	prober, err := checktest.TypeOf(allTypes(), o).NewProber(o, to, checks.Common{Guard: guard})
 	if err != nil {
 		p.t.Fatal(err)
 	}
@@ -162,7 +163,8 @@ func TestBacklogOfFullHAProxy(t *testing.T) {
 				waiting := p.connect(proxyMaxconn + 1)
 				time.Sleep(shortLimit)
 				const full = "degraded: the server at port 8001 is full: 9 waiting in the accept queue, backlog 8"
-				checktest.WantOutcome(t, p.probe(p.tcp), "degraded: the server at port 8001 is full or hangs: 9 waiting...a haproxy check...") // quiet terminals
+				// The terminals are quiet.
+				checktest.WantOutcome(t, p.probe(p.tcp), "degraded: the server at port 8001 is full or hangs: 9 waiting...a haproxy check...")
 				p.request(true)
 				checktest.WantOutcome(t, p.probe(p.prober(optionsOf("tcp", map[string]any{"Expect": "x"}), "::1", 8001, host.Backlog{})), full)
 				checktest.WantOutcome(t, p.probe(p.prober(optionsOf("tcp", nil), "127.0.0.1", 8001, nil)), "timeout: no answer within 300ms...")

@@ -66,7 +66,8 @@ func TestWebFailureModes(t *testing.T) {
 		}
 		ha := startWeb(t, 7621, secure)
 		cert, key := ca.certFiles(t, -time.Hour, 90*day, "web.example")
-		checktest.StartServer(t, "tcp 7622", "openssl", "s_server", "-accept", "7622", "-cert", cert, "-key", key, "-www", "-quiet", "-Verify", "1")
+		checktest.StartServer(t, "tcp 7622", "openssl",
+			"s_server", "-accept", "7622", "-cert", cert, "-key", key, "-www", "-quiet", "-Verify", "1")
 		startWeb(t, 7623, "")
 		checktest.StartServer(t, "tcp 7619", "socat", "TCP4-LISTEN:7619,fork,reuseaddr", "SYSTEM:sleep 9") // for backend late
 		as := func(ca *authority, name, path string) *httpsOptions {

@@ -38,7 +38,8 @@ func TestHeldFailureModes(t *testing.T) {
 		wantBreaks(t, []state{
 			{"process killed", plain, while{7101, killed(socat)}, "network: the held connection broke after ..."},
 			{"process killed, TLS", secure, while{7102, killed(s1)}, "network: the held connection broke after ..."},
-			{"black hole", plain, while{limited{7106, 30 * time.Second}, checktest.Dropped("tcp dport 7106")}, "timeout: ...the kernel gave up waiting..."},
+			{"black hole", plain, while{limited{7106, 30 * time.Second}, checktest.Dropped("tcp dport 7106")},
+				"timeout: ...the kernel gave up waiting..."},
 		})
 	})
 }

@@ -109,7 +109,8 @@ func TestRADIUSFailureModes(t *testing.T) {
 		if err := os.WriteFile(filepath.Join(dir, "radiusd.conf"), []byte(strings.ReplaceAll(freeradiusConf, "DIR", dir)), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		server := checktest.StartServer(t, "udp 7401", "freeradius", "-f", "-l", "stdout", "-d", dir, "-n", "radiusd", "-D", "/usr/share/freeradius")
+		server := checktest.StartServer(t, "udp 7401", "freeradius",
+			"-f", "-l", "stdout", "-d", dir, "-n", "radiusd", "-D", "/usr/share/freeradius")
 		secret := filepath.Join(dir, "secret")
 		if err := os.WriteFile(secret, []byte("testing123\n"), 0o600); err != nil {
 			t.Fatal(err)
