@@ -11,7 +11,7 @@ import (
 	"rhid/internal/test/perf/figures"
 )
 
-// releaseWithoutStallWatch is 0.10.0. Its haproxy check read only the servers' states, so its cost is the one to match.
+// releaseWithoutStallWatch is 0.10.0. It did not watch for a stalled proxy yet, and its cost at rest is the one to match.
 const releaseWithoutStallWatch = "1704f40b"
 
 // TestCostOfManyProxyChecks compares the CPU time at rest of two clusters that run at the same time, with 400 services on each HAProxy.
