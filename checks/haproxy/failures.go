@@ -94,6 +94,9 @@ func (p *prober) followBackend(ctx context.Context, backend portBackend, now tim
 	p.trackUse(backend, &latest, now)
 	h.tester.observe(&latest, h.isInUse(now) && !h.isDown, now)
 	p.advanceTest(ctx, backend, &latest, now)
+	if (h.isDown || h.lacksSourcePorts(now)) && now.Sub(h.tester.targetsReadAt) >= targetsMaxAge {
+		p.readTargets(ctx, backend, &h.tester, now) // The alarm names the servers' addresses.
+	}
 
 	if latest.hasFailures() {
 		h.failedAt = now
@@ -137,7 +140,7 @@ func (p *prober) failureOf(backend portBackend, now time.Time) (failure checks.C
 	switch {
 	case h.isDown:
 		failure.Cause = checks.PortLacksServers
-		failure.Servers = describeServers(backend.servers)
+		failure.Servers = describeServers(backend.servers, h.tester.targets)
 	case h.tester.findsDown():
 		failure.Cause = checks.ServersFailClients
 		failure.Provisional = !h.tester.isProven
@@ -147,7 +150,7 @@ func (p *prober) failureOf(backend portBackend, now time.Time) (failure checks.C
 		}
 	default:
 		failure.Cause = checks.NoSourcePorts
-		failure.Servers = describeServers(backend.servers)
+		failure.Servers = describeServers(backend.servers, h.tester.targets)
 		failure.Partial = true
 	}
 	if failure.Ports == nil {
@@ -207,15 +210,26 @@ func clientPortsOfTargets(targets []testTarget) (ports []uint16) {
 func describeTargets(targets []testTarget) string {
 	var names []string
 	for _, target := range targets {
-		names = append(names, fmt.Sprintf("%s (%s)", checks.Cut(target.server, checks.QuoteLimit), target.address))
+		names = append(names, describeTarget(target))
 	}
 	return prose.List(names, mostServersNamed)
 }
 
-func describeServers(servers []statsRow) string {
+func describeTarget(target testTarget) string {
+	return fmt.Sprintf("%s (%s)", checks.Cut(target.server, checks.QuoteLimit), target.address)
+}
+
+// describeServers is like describeTargets, but gives only the name of a server whose address is unknown.
+func describeServers(servers []statsRow, targets map[string][]testTarget) string {
 	var names []string
 	for i := range servers {
-		names = append(names, checks.Cut(servers[i].name, checks.QuoteLimit))
+		name := servers[i].name
+		if len(targets[name]) == 0 {
+			names = append(names, checks.Cut(name, checks.QuoteLimit))
+		}
+		for _, target := range targets[name] {
+			names = append(names, describeTarget(target))
+		}
 	}
 	return prose.List(names, mostServersNamed)
 }

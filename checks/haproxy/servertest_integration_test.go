@@ -157,7 +157,7 @@ func TestOwnTestOfServers(t *testing.T) {
 		w.connect("127.0.0.1:8006")
 		w.await("checks [8006], unused false, outage false")
 		w.connect("127.0.0.1:8006")
-		w.await("checks [8006], unused false, outage true")
+		w.await("checks [8006], unused false, outage true: one (127.0.0.1:9100)")
 	})
 	t.Run("sticky clients time out at a full server", func(t *testing.T) {
 		w := watchBackend(t, h, "sticky")
