@@ -15,14 +15,14 @@ RHID_NFT_ROOTS=$cache/nft-11:$cache/nft-13 "${GO:-go}" test -tags integration -v
 	-run '^TestNftCanSaveAndLoadTheRules$' ./announce/forward
 
 # Debian 12's HAProxy is the installed one, and Debian 11's is too old for the file of rhid init.
-haproxy_tests='TestHAProxy.*|TestProxyExitsUnderSystemd|TestProxyFile.*|TestServicesFollowTheirServers'
+haproxy_tests='TestHAProxy.*|TestProxyExitsUnderSystemd|TestProxyFile.*|TestServicesFollowTheirServers|TestOrdinaryDayBehindHAProxy'
 "${GO:-go}" mod download -modfile=tools/nfpm/go.mod # The labs build the package without a network.
 for suite in trixie forky; do
 	scripts/fetch-routers.sh "$cache/haproxy-$suite" "$suite" haproxy
 	cat "$cache/haproxy-$suite/versions"
 	RHID_HAPROXY_ROOT=$cache/haproxy-$suite "${GO:-go}" test -tags integration -vet=off -count=1 -p 1 -parallel 1 -timeout 30m \
 		-exec "$PWD/scripts/in-namespace.sh" -run "^($haproxy_tests)\$" \
-		./checks/haproxy ./internal/test/e2e/proxy ./internal/test/e2e/clients
+		./checks/haproxy ./internal/test/e2e/proxy ./internal/test/e2e/clients ./internal/test/e2e/workloads
 done
 
 export RHID_INTEROP_ROOTS=$cache/11:$cache/12:$cache/13:$cache/testing
