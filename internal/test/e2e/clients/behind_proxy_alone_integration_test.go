@@ -4,12 +4,9 @@ package clients
 
 import (
 	"encoding/json"
-	"net"
 	"net/http"
 	"net/http/httptest"
-	"net/netip"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -24,14 +21,14 @@ import (
 	"rhid/internal/test/testfile"
 )
 
-// In this lab HAProxy accepts the clients, and cannot connect them to a server. Each service has another HAProxy configuration:
+// In this lab HAProxy accepts the clients, and cannot connect them to a server in any site, so somebody must be paged.
+// The package workloads has the faults that a move ends. Each service has another HAProxy configuration:
 //
 //	atm      checks only a health page on another port
 //	pos      has two ports and one backend, as `rhid init` of 0.10.0 wrote it
 //	counter  has two ports, as `rhid init` writes it now
-//	esign    checks a health page and the clients' port, as the manual shows
 
-// heardWithin is how long clients may fail before they are served again, or somebody is paged.
+// heardWithin is how long clients may fail before somebody is paged.
 const heardWithin = 15 * time.Second
 
 // behindProxyLab is the reference deployment with Prometheus, and with a client of the port that fails at each service.
@@ -45,8 +42,6 @@ type behindProxyLab struct {
 
 func TestClientsThatFailBehindTheProxy(t *testing.T) {
 	l := startBehindProxyLab(t)
-	l.passOrdinaryDay()
-	l.closePortsInOneSite()
 	l.closePortsInBothSites()
 	l.useUpSourcePorts()
 }
@@ -71,7 +66,7 @@ func startBehindProxyLab(t *testing.T) *behindProxyLab {
 			site = "shanghai"
 		}
 		node := n.Node(name)
-		node.WriteFile("/etc/haproxy/haproxy.cfg", varyChecks(t, testfile.Read(t, dir, "haproxy-"+site+".cfg")))
+		node.WriteFile("/etc/haproxy/haproxy.cfg", varyChecks(testfile.Read(t, dir, "haproxy-"+site+".cfg")))
 		n.ReloadHAProxy(name)
 	}
 	for _, name := range banklab.Nodes() {
@@ -83,7 +78,7 @@ func startBehindProxyLab(t *testing.T) *behindProxyLab {
 	l := &behindProxyLab{bank: &bank{Cluster: labcluster.Join(t, n.Lab, banklab.Nodes()...), t: t, client: n.Node("client-bj"), network: n}}
 	l.clients = map[string]*lab.Prober{}
 	for service, address := range map[string]string{
-		"atm": bankATM, "pos": "10.255.0.20:8003", "counter": "10.255.0.30:8004", "esign": "10.255.0.40:8004",
+		"atm": bankATM, "pos": "10.255.0.20:8003", "counter": "10.255.0.30:8004",
 		"first port of pos": bankPOS, "first port of counter": "10.255.0.30:8003",
 	} {
 		l.clients[service] = l.client.Probe(address, 100*time.Millisecond)
@@ -109,15 +104,11 @@ func initWithTwoPorts(t *testing.T) (dir string) {
 	return command.Dir
 }
 
-func varyChecks(t *testing.T, file string) string {
-	t.Helper()
-	manual := testfile.Read(t, filepath.Join(testfile.Root(t), "docs/how-to"), "load-balancers.md")
-	rules := regexp.MustCompile(`  option tcp-check\n(  tcp-check .*\n)+`).FindString(manual)
+func varyChecks(file string) string {
 	for _, edit := range [][2]string{
 		{`(?m)^listen atm\n`, "$0  option httpchk GET /health\n"},
 		{`(?m)^  server atm-.* check`, "$0 port 9001"},
 		{`(?m)^  use_backend pos:.*\n|^backend pos:.*\n(  server .*\n)+`, ""},
-		{`(?m)^listen esign\n`, "${0}" + rules},
 	} {
 		file = regexp.MustCompile(edit[0]).ReplaceAllString(file, edit[1])
 	}
@@ -161,31 +152,23 @@ func (l *behindProxyLab) repair(machines ...string) {
 	}
 }
 
-// judge compares a service's availability report with its client, and checks the sites whose nodes have served that client.
-func (l *behindProxyLab) judge(step, service string, sites ...string) (failed time.Duration) {
+// judge compares a service's availability report with its client, and checks which nodes have served that client.
+func (l *behindProxyLab) judge(step, service string, wantNodes ...string) {
 	l.t.Helper()
 	var report struct{ Services []journal.Availability }
 	text := l.Node("lb-bj-2").Rhid("audit", "availability", "--service", service, "--since", l.began.Format(time.RFC3339Nano), "-o", "json")
 	if err := json.Unmarshal([]byte(text), &report); err != nil || len(report.Services) != 1 {
 		l.t.Fatalf("%v:\n%s", err, text)
 	}
-	failed = failedFor(l.clients[service])
+	failed := failedFor(l.clients[service])
 	reported := time.Duration(report.Services[0].OutageSeconds * float64(time.Second))
 	_, nodes := serverClient{Prober: l.clients[service]}.experience()
 	l.t.Logf("%s: %s has failed for %v, the report says %v, and the client has met %v", step, service, failed, reported, nodes)
 	if (failed - reported).Abs() > max(time.Second, failed/5) {
 		l.t.Errorf("%s: the report of %s is wrong: %+v", step, service, report.Services[0].Outages)
 	}
-	if !slices.EqualFunc(nodes, sites, strings.Contains) {
-		l.t.Errorf("%s: want %s at one node of each of %v", step, service, sites)
-	}
-	return failed
-}
-
-func (l *behindProxyLab) wantNoPage(step string) {
-	l.t.Helper()
-	if len(l.pagedAt) > 0 {
-		l.t.Errorf("%s: Prometheus has paged: %v", step, l.pagedAt)
+	if !slices.Equal(nodes, wantNodes) {
+		l.t.Errorf("%s: want %s at %v", step, service, wantNodes)
 	}
 }
 
@@ -211,64 +194,19 @@ func (l *behindProxyLab) wantPage(service string, texts ...string) {
 	}
 }
 
-// passOrdinaryDay has one dead server of two, clients that reset, and reloads of the proxies.
-func (l *behindProxyLab) passOrdinaryDay() {
-	const step = "the ordinary day"
-	l.beginStep()
-	l.closePorts("srv-bj", "10.9.1.11:9000")
-	for range 3 {
-		for range 130 {
-			conn, err := l.client.Dial(netip.MustParseAddrPort(bankATM), patience)
-			if err != nil {
-				l.t.Fatal(err)
-			}
-			_ = conn.(*net.TCPConn).SetLinger(0)
-			conn.Close()
-		}
-		l.network.ReloadHAProxy("lb-bj-1")
-		l.network.ReloadHAProxy("lb-sh-1")
-		l.watchPages(4 * time.Second)
-	}
-	l.repair("srv-bj")
-	l.wantNoPage(step)
-	l.judge(step, "atm", "bj-1")
-	l.judge(step, "counter", "sh-1")
-	if states := l.query(`max_over_time(rhid_service_state{state=~"down|degraded"}[12s]) > 0`); strings.TrimSpace(states) != "" {
-		l.t.Errorf("%s: a service has not stayed up:\n%s", step, states)
-	}
-}
-
-func (l *behindProxyLab) closePortsInOneSite() {
-	const step = "one site"
-	l.beginStep()
-	l.closePorts("srv-bj", "10.9.1.1:9000", "10.9.1.11:9000", "10.9.1.2:8003", "10.9.1.4:9000")
-	l.closePorts("srv-sh", "10.9.2.3:8004")
-	l.watchPages(20 * time.Second)
-	l.wantNoPage(step)
-	for service, sites := range map[string][]string{"atm": {"-sh-"}, "pos": {"-sh-"}, "counter": {"-sh-"}, "esign": {"-bj-", "-sh-"}} {
-		attempts := l.clients[service].Attempts()
-		if service != "esign" && strings.Contains(attempts[0].Who, "-bj-") { // It has come before the fault.
-			sites = slices.Insert(sites, 0, "-bj-")
-		}
-		if failed := l.judge(step, service, sites...); failed > heardWithin {
-			l.t.Errorf("%s: want the clients of %s served within %v", step, service, heardWithin)
-		}
-	}
-}
-
 func (l *behindProxyLab) closePortsInBothSites() {
 	const step = "both sites"
 	l.beginStep()
-	l.closePorts("srv-sh", "10.9.2.1:9000", "10.9.2.2:8003")
-	l.closePorts("srv-bj", "10.9.1.3:8004")
+	l.closePorts("srv-sh", "10.9.2.1:9000", "10.9.2.2:8003", "10.9.2.3:8004")
+	l.closePorts("srv-bj", "10.9.1.1:9000", "10.9.1.11:9000", "10.9.1.2:8003", "10.9.1.3:8004")
 	l.watchPages(heardWithin + time.Second)
-	l.wantPage("atm", "10.9.2.1:9000")
-	l.wantPage("pos", "10.9.2.2", "port 8003 ")
+	l.wantPage("atm", "10.9.1.1:9000")
+	l.wantPage("pos", "10.9.1.2", "port 8003 ")
 	l.wantPage("counter", "10.9.2.3:8004", "port 8004")
 	l.repair("srv-bj", "srv-sh")
 	l.watchPages(6 * time.Second)
-	for _, service := range []string{"atm", "pos", "counter"} {
-		l.judge(step, service, "-sh-")
+	for service, home := range map[string]string{"atm": "lb-bj-1", "pos": "lb-bj-2", "counter": "lb-sh-1"} {
+		l.judge(step, service, home)
 	}
 	for _, port := range []string{"first port of pos", "first port of counter"} {
 		if result := l.clients[port].Result(); result.Failed > 0 {
