@@ -13,13 +13,15 @@ import (
 	"rhid/internal/sys/prose"
 )
 
-// This file reports the backends to which HAProxy cannot connect clients. Only a cause that rhid has seen counts: HAProxy's checks, the test
-// of servertest.go, or a lack of source ports. Any other failure of clients is a warning.
+// This file reports the backends to which HAProxy cannot connect clients. Only a cause that rhid has seen counts: HAProxy's checks, the
+// test of servertest.go, or a lack of source ports. Any other failure of clients is a warning.
 
 const (
 	mostServersNamed = 4
 	// sourcePortsMemory bridges the moments in which a few source ports are free again.
 	sourcePortsMemory = 2500 * time.Millisecond
+	// That memory ends sooner if manyClients have come without any failure for sourcePortsFree.
+	sourcePortsFree = 700 * time.Millisecond
 	// warningMemory is how long the warning outlasts the latest client that HAProxy has given up.
 	warningMemory = time.Minute
 )
@@ -33,6 +35,7 @@ type backendHistory struct {
 
 	usedAt   time.Time    // when it last had a client; see trackUse
 	failedAt time.Time    // when an attempt last failed
+	unharmed uint64       // the clients that have come since then
 	affected clientSeries // the clients that have come since the present fault, or the suspicion of one, began
 	lost     clientSeries // the clients that HAProxy has given up
 	overflow queueOverflow
@@ -48,7 +51,8 @@ func (p *prober) historyOf(backend string) *backendHistory {
 func (h *backendHistory) lacksServers() bool { return h.isDown || h.tester.findsDown() }
 
 func (h *backendHistory) lacksSourcePorts(now time.Time) bool {
-	return now.Sub(h.tester.lackedSourcePortsAt) < sourcePortsMemory
+	areServed := h.unharmed >= manyClients && now.Sub(h.failedAt) >= sourcePortsFree
+	return now.Sub(h.tester.lackedSourcePortsAt) < sourcePortsMemory && !areServed
 }
 
 func (h *backendHistory) isInUse(now time.Time) bool { return now.Sub(h.usedAt) < clientMemory }
@@ -98,8 +102,10 @@ func (p *prober) followBackend(ctx context.Context, backend portBackend, now tim
 		p.readTargets(ctx, backend, &h.tester, now) // The alarm names the servers' addresses.
 	}
 
+	h.unharmed += latest.clients
 	if latest.hasFailures() {
 		h.failedAt = now
+		h.unharmed = 0
 	}
 	switch {
 	case h.isDown:
