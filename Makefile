@@ -50,7 +50,7 @@ LAB_PARTS = labs-routing labs-clients labs-package labs-alone-routing labs-alone
 LAB_PARTS += labs-week-bgp labs-week-ospf labs-week-others
 PARTS     = unit slow race matrix compat $(LAB_PARTS)
 
-.PHONY: test test-all test-parts test-release unit slow race matrix scorecard seeds mutate smoke core-labs integration $(LAB_PARTS)
+.PHONY: test test-all test-parts test-release unit slow race matrix scorecard digest seeds mutate smoke core-labs integration $(LAB_PARTS)
 .PHONY: compat labs-release interop test-kernels test-containerlab measure soak
 .PHONY: build install lint fmt fuzz bench demo lab package packages release vuln clean help check-root check-modules check-way
 
@@ -102,6 +102,10 @@ matrix: ## the simulator's whole fault matrix; FAMILY=hours or SHARD=2/8 for a p
 scorecard: ## compare the matrix's sample with the last release; RECORD=1 makes this tree that release
 	$(GO) test -vet=off -count=1 -v -run '^Test(Matrix|NoNewLastingOutageOrMissingAlarmIsKnown)$$' ./internal/test/sim \
 	  $(if $(filter 1,$(RECORD)),-record testdata/matrix/scorecard.txt -record-released) | grep -v 'excused: '
+
+# COMMIT is HEAD unless it is given.
+digest: ## prove that a refactoring leaves the engine's effects as at COMMIT=rev; ONLY=^script/ or another regexp for some runs
+	@GO='$(GO)' scripts/compare-digests.sh '$(BIN)/digests' '$(COMMIT)' '$(value ONLY)'
 
 # A search, not a test: it is part of no other target.
 seeds: ## search the simulators' new seeds for failures; RHID_SEEDS=N, RHID_FIRST_SEED=N

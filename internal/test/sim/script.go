@@ -28,6 +28,7 @@ type Script struct {
 	setup    setup
 	recorder *recorder
 	flaps    map[string]*flap // by the action that begins the fault
+	onCreate func(*World)     // optional: the world exists, and no host is on yet
 }
 
 // Run executes a directive and returns its output. The oracle's findings stay in the World, for the caller to judge.
@@ -97,6 +98,9 @@ func (s *Script) createWorld(d *datadriven.TestData) error {
 		return err
 	}
 	s.World = w
+	if s.onCreate != nil {
+		s.onCreate(w)
+	}
 	w.SingleFaultBound = cmp.Or(bound, w.SingleFaultBound)
 	w.SharedChecks = append(w.SharedChecks, groupCheck)
 	if !d.HasArg("off") {

@@ -13,6 +13,7 @@ import (
 	"rhid/cluster"
 	"rhid/internal/api/control"
 	"rhid/internal/config"
+	"rhid/internal/failover"
 	"rhid/internal/pathprobe"
 	"rhid/internal/report"
 	"rhid/services"
@@ -89,7 +90,8 @@ type World struct {
 	OnRoute  func(RouteChange) // optional: a host has changed a route
 	OnTables func()            // optional: the routers' tables may have changed
 
-	onJournal func(*Host, control.Event) // optional: a bare engine has journaled an event
+	onJournal func(*Host, control.Event)    // optional: a bare engine has journaled an event
+	onStep    func(*Host, failover.Effects) // optional: a bare engine has returned from Step
 
 	Violations []string // of a test's own invariants
 
