@@ -6,6 +6,7 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"go/types"
 	"slices"
 	"strings"
 )
@@ -15,7 +16,12 @@ type mutant struct {
 	id       int
 	position string
 	change   string
-	script   string // the script that must catch the mutant; set only for a broken rule
+}
+
+// mutations has the mutants of some files, and the rules that contain them.
+type mutations struct {
+	mutants []mutant
+	rules   []rule
 }
 
 // maxMutants is the size of the table in which a test run counts the mutants that it reaches.
@@ -40,11 +46,6 @@ func mutated(id int) bool {
 	return id == activeMutant
 }
 
-func mutatedValue[T any](isBroken bool, wrong, right T) T {
-	if isBroken { return wrong }
-	return right
-}
-
 func withoutLimit(id int, hasBegun, whileWaiting, result bool) bool {
 	if hasBegun && result != whileWaiting && mutated(id) { return whileWaiting }
 	return result
@@ -57,6 +58,8 @@ type instrumenter struct {
 	source  string
 	mutants []mutant
 	edits   []insertion
+
+	conditions []ast.Node // the plain conditions of the current function, if it is a rule
 }
 
 type insertion struct {
@@ -64,19 +67,59 @@ type insertion struct {
 	text   string
 }
 
-// instrument returns the source with a switch for each possible mutant, and mutants with the new ones appended.
-func instrument(path, source string, mutants []mutant) (string, []mutant, error) {
-	in := instrumenter{files: token.NewFileSet(), source: source, mutants: mutants}
-	file, err := parser.ParseFile(in.files, path, source, parser.SkipObjectResolution)
+// instrument returns the source with a switch for each possible mutant, and adds the file's mutants and rules.
+func (all *mutations) instrument(path, source string) (string, error) {
+	in := instrumenter{files: token.NewFileSet(), source: source, mutants: all.mutants}
+	file, err := parser.ParseFile(in.files, path, source, parser.ParseComments|parser.SkipObjectResolution)
 	if err != nil {
-		return "", nil, err
+		return "", err
 	}
 	for _, declaration := range file.Decls {
-		if function, ok := declaration.(*ast.FuncDecl); ok {
-			in.walk(function.Body)
+		function, ok := declaration.(*ast.FuncDecl)
+		if !ok {
+			continue
+		}
+		first := len(in.mutants)
+		scripts := scriptsOf(function)
+		in.conditions = nil
+		if scripts != nil {
+			in.conditions = plainConditions(function)
+		}
+		in.walk(function.Body)
+		if scripts != nil {
+			own := slices.Clone(in.mutants[first:])
+			all.rules = append(all.rules, rule{file: path, function: function.Name.Name, scripts: scripts, mutants: own})
 		}
 	}
-	return in.editedSource(), in.mutants, nil
+	all.mutants = in.mutants
+	return in.editedSource(), nil
+}
+
+// plainConditions returns the calls and fields that are a whole condition of an if, or the whole result of a function that returns a bool.
+// They have no operator to change, and a short rule may consist of nothing else.
+func plainConditions(function *ast.FuncDecl) (found []ast.Node) {
+	add := func(expr ast.Expr) {
+		switch expr.(type) {
+		case *ast.CallExpr, *ast.SelectorExpr:
+			found = append(found, expr)
+		}
+	}
+	results := function.Type.Results
+	returnsBool := results.NumFields() == 1 && types.ExprString(results.List[0].Type) == "bool"
+	ast.Inspect(function.Body, func(node ast.Node) bool {
+		switch n := node.(type) {
+		case *ast.FuncLit:
+			return false
+		case *ast.IfStmt:
+			add(n.Cond)
+		case *ast.ReturnStmt:
+			if returnsBool && len(n.Results) == 1 {
+				add(n.Results[0])
+			}
+		}
+		return true
+	})
+	return found
 }
 
 // editedSource returns the source with all insertions.
@@ -94,6 +137,10 @@ func (in *instrumenter) editedSource() string {
 // walk visits nodes in source order. It inserts text both before and after it visits a node's children, so that the
 // insertions nest.
 func (in *instrumenter) walk(node ast.Node) {
+	if slices.Contains(in.conditions, node) {
+		in.negate(node, node.Pos(), "negate")
+		return
+	}
 	switch n := node.(type) {
 	case *ast.GenDecl:
 		if n.Tok == token.CONST {
@@ -157,12 +204,8 @@ func (in *instrumenter) text(n ast.Node) string {
 
 // add registers a mutant, and returns the expression that is true while it is in effect.
 func (in *instrumenter) add(n ast.Node, at token.Pos, change string) string {
-	code := in.text(n)
-	if strings.Contains(code, "mutated(") { // part of a broken rule
-		return "false"
-	}
 	id := len(in.mutants) + 1
 	in.mutants = append(in.mutants, mutant{id: id, position: in.files.Position(at).String(),
-		change: fmt.Sprintf("%s: %.110s", change, strings.Join(strings.Fields(code), " "))})
+		change: fmt.Sprintf("%s: %.110s", change, strings.Join(strings.Fields(in.text(n)), " "))})
 	return fmt.Sprintf("mutated(%d)", id)
 }

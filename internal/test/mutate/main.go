@@ -45,7 +45,7 @@ func main() {
 	flag.Uint64Var(&o.seed, "seed", 1, "selects them")
 	flag.StringVar(&o.only, "only", "", "try these IDs instead, separated by commas")
 	flag.StringVar(&o.pkg, "package", "", "try every mutant of this directory instead, against its own tests only")
-	flag.StringVar(&o.rules, "rules", "", "try only the broken rules whose script, test or file matches this regular expression")
+	flag.StringVar(&o.rules, "rules", "", "try every mutant of the rules whose file, function or script matches this regular expression")
 	flag.BoolVar(&o.waits, "waits", false, "remove the limit of each wait instead, and expect a fast test to fail")
 	flag.StringVar(&o.match, "match", "", "with -waits, try only the waits whose file, function or code matches this regular expression")
 	flag.DurationVar(&o.budget, "budget", time.Hour, "the test time after which a mutant counts as a survivor")
@@ -66,7 +66,7 @@ func run(o options) error {
 		return runPackage(dir, filepath.Clean(o.pkg), o)
 	}
 	if o.rules != "" {
-		return runRules(dir, o.rules)
+		return runRules(dir, o)
 	}
 	if o.waits {
 		return runWaits(dir, o.match)
@@ -75,19 +75,21 @@ func run(o options) error {
 	if err != nil {
 		return err
 	}
+	var rulesErr error
+	if o.only == "" {
+		rulesErr = checkAllRules(dir, all.rules, o.budget)
+	}
 	tests, err := buildTests(dir, "./"+engineDir+"/...", "./services", "./internal/dns/steering", "./internal/test/sim/...")
 	if err != nil {
 		return err
 	}
-	generated := choose(all[len(rules):], o)
-	caughtRules := try(all[:len(rules)], tests, o.budget)
+	generated := choose(all.mutants, o)
 	caught := try(generated, tests, o.budget)
-	fmt.Printf("rules: %d of %d caught by their scripts\ngenerated: %d of %d caught (%d possible)\n",
-		caughtRules, len(rules), caught, len(generated), len(all)-len(rules))
-	if caughtRules < len(rules) || 100*caught < minCaught*len(generated) {
-		return fmt.Errorf("want every rule and %d %% of the generated mutants caught", minCaught)
+	fmt.Printf("generated: %d of %d caught (%d possible)\n", caught, len(generated), len(all.mutants))
+	if 100*caught < minCaught*len(generated) {
+		return errors.Join(rulesErr, fmt.Errorf("want %d %% of the generated mutants caught", minCaught))
 	}
-	return nil
+	return rulesErr
 }
 
 // runPackage tries the mutants of one package against its own tests. It takes only seconds, because it leaves out the
@@ -101,7 +103,7 @@ func runPackage(dir, pkg string, o options) error {
 	if err != nil {
 		return err
 	}
-	generated := all[len(rules):]
+	generated := all.mutants
 	if o.only != "" {
 		generated = choose(generated, o)
 	}
@@ -136,21 +138,15 @@ func try(mutants []mutant, tests []*test, budget time.Duration) (caught int) {
 	return len(slices.DeleteFunc(killed, func(k bool) bool { return !k }))
 }
 
-// writeOverlay writes the mutated sources and overlay.json into dir. The first mutants are the broken rules. If pkg
-// is set, only that package is mutated, and no rule is broken.
-func writeOverlay(dir, pkg string) ([]mutant, error) {
-	mutants := make([]mutant, len(rules))
+// writeOverlay writes the mutated sources and overlay.json into dir. If pkg is set, only that package is mutated.
+func writeOverlay(dir, pkg string) (*mutations, error) {
+	var all mutations
 	files := overlay{dir: dir, replace: map[string]string{}}
 	err := forEachSource(func(path, source string) (err error) {
 		if pkg != "" && filepath.Dir(path) != pkg {
 			return nil
 		}
-		if pkg == "" {
-			if source, err = breakRules(path, source, mutants); err != nil {
-				return err
-			}
-		}
-		if source, mutants, err = instrument(path, source, mutants); err != nil {
+		if source, err = all.instrument(path, source); err != nil {
 			return err
 		}
 		return files.add(path, source)
@@ -158,7 +154,7 @@ func writeOverlay(dir, pkg string) ([]mutant, error) {
 	if err != nil {
 		return nil, err
 	}
-	return mutants, files.save()
+	return &all, files.save()
 }
 
 // forEachSource calls use for each Go file of the engine and the election that is not a test.

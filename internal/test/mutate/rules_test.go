@@ -1,25 +1,39 @@
 package main
 
 import (
-	"os"
-	"path/filepath"
 	"testing"
+
+	"github.com/google/go-cmp/cmp"
 )
 
-// `make mutate` is not in CI, so this keeps its rules in step with the engine.
-func TestEveryRuleMatchesTheSource(t *testing.T) {
-	t.Chdir("../../..")
-	for _, r := range rules {
-		path := filepath.Join(engineDir, r.file)
-		source, err := os.ReadFile(path)
-		if err == nil {
-			_, err = breakRules(path, string(source), make([]mutant, len(rules)))
-		}
-		if err == nil {
-			_, err = mutant{position: path, script: r.script}.findOwnTest()
-		}
-		if err != nil {
-			t.Error(err)
-		}
+func TestRuleHasItsScriptsAndItsOwnMutants(t *testing.T) {
+	const source = `package p
+
+func helper(a, b bool) bool { return a || b }
+
+// waits decides whether the node waits.
+//
+// Scripts: first-script,
+// second-script.
+func waits(a bool, n int) bool {
+	if isReady() {
+		return isLate()
+	}
+	return a && n > 0
+}
+`
+	var found mutations
+	if _, err := found.instrument("p.go", source); err != nil || len(found.rules) != 1 {
+		t.Fatalf("found the rules %v (error: %v), want one", found.rules, err)
+	}
+	got := []string{found.rules[0].String()}
+	for _, m := range found.rules[0].mutants {
+		got = append(got, m.change)
+	}
+	want := []string{
+		"p.go waits (first-script, second-script)", "negate: isReady()", "negate: isLate()", "swap &&: a && n > 0", "negate >: n > 0",
+	}
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
 	}
 }

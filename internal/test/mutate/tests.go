@@ -89,7 +89,7 @@ func (t *test) measure() error {
 	began := time.Now()
 	err := os.WriteFile(hits, make([]byte, maxMutants), 0o600)
 	if err == nil {
-		err = t.run(t.pattern(), time.Hour, "RHID_MUTANT_HITS="+hits)
+		err = t.run(time.Hour, "RHID_MUTANT_HITS="+hits)
 	}
 	t.took = time.Since(began)
 	if err != nil {
@@ -99,10 +99,10 @@ func (t *test) measure() error {
 	return err
 }
 
-func (t *test) run(pattern string, limit time.Duration, variable string) error {
+func (t *test) run(limit time.Duration, variable string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, t.binary, "-test.failfast", "-test.short="+strconv.FormatBool(t.isShort), "-test.run", pattern)
+	cmd := exec.CommandContext(ctx, t.binary, "-test.failfast", "-test.short="+strconv.FormatBool(t.isShort), "-test.run", t.pattern())
 	cmd.Dir = t.dir
 	cmd.Env = append(os.Environ(), "GOMAXPROCS=1", variable)
 	if out, err := cmd.CombinedOutput(); err != nil {
@@ -116,8 +116,7 @@ func (t *test) run(pattern string, limit time.Duration, variable string) error {
 
 // try returns "" if a test fails or hangs with the mutant. Otherwise it says how many tests the mutant has survived.
 func (m mutant) try(all []*test, budget time.Duration) string {
-	only := m.ownTest()
-	tests := slices.DeleteFunc(slices.Clone(all), func(t *test) bool { return t.reaches[m.id] == 0 || (m.script != "" && t.name != only) })
+	tests := slices.DeleteFunc(slices.Clone(all), func(t *test) bool { return t.reaches[m.id] == 0 })
 	cost := func(t *test) time.Duration {
 		if t.name == scripts { // this test is slow, but catches the most mutants, so it runs early
 			return t.took / 50
@@ -130,27 +129,11 @@ func (m mutant) try(all []*test, budget time.Duration) string {
 		if budget < 0 {
 			return fmt.Sprintf("survived %d of the %d tests that reach it", i, len(tests))
 		}
-		if t.run(m.pattern(t), 3*t.took+10*time.Second, "RHID_MUTANT="+strconv.Itoa(m.id)) != nil {
+		if t.run(3*t.took+10*time.Second, "RHID_MUTANT="+strconv.Itoa(m.id)) != nil {
 			return ""
 		}
 	}
 	return fmt.Sprintf("survived the %d tests that reach it", len(tests))
-}
-
-// ownTest returns the top-level test that must catch a broken rule.
-func (m mutant) ownTest() string {
-	if strings.HasPrefix(m.script, "Test") {
-		return m.script
-	}
-	return scripts
-}
-
-// pattern selects a test, and of the scripts only that of a broken rule.
-func (m mutant) pattern(t *test) string {
-	if m.script != "" && t.name == scripts {
-		return "^" + scripts + "$/^" + m.script + "$"
-	}
-	return t.pattern()
 }
 
 // pattern selects exactly this test.

@@ -140,5 +140,5 @@ func (w wait) selectTests(all []*test) []*test {
 
 // isCaughtBy reports whether a test fails or hangs if the wait has no limit.
 func (w wait) isCaughtBy(t *test) bool {
-	return t.run(t.pattern(), 3*t.took+time.Minute, "RHID_MUTANT="+strconv.Itoa(w.id)) != nil
+	return t.run(3*t.took+time.Minute, "RHID_MUTANT="+strconv.Itoa(w.id)) != nil
 }
