@@ -182,29 +182,30 @@ func TestPageHasARowForEachRule(t *testing.T) {
 			t.Fatal(err)
 		}
 	} else if diff := gocmp.Diff(want.String(), tables); diff != "" {
-		t.Errorf("%s is out of date; run this test with -update (-want +got):\n%s", pagePath, diff)
+		t.Errorf("%s is out of date; run make generate (-want +got):\n%s", pagePath, diff)
 	}
 }
 
+// The introduction, with its order of one evaluation, names code as `package.name`, in any package of the engine or the election.
 func TestIntroductionNamesWhatExists(t *testing.T) {
-	declared := map[string]bool{}
+	var packages []string
+	declaredIn := map[string][]string{}
 	for _, pkg := range loadSource(t).packages {
+		packages = append(packages, pkg.Name)
 		for name, object := range pkg.TypesInfo.Defs {
-			if object != nil {
-				declared[pkg.Name+"."+name.Name] = true
+			if object != nil && !slices.Contains(declaredIn[name.Name], pkg.Name) {
+				declaredIn[name.Name] = append(declaredIn[name.Name], pkg.Name)
 			}
 		}
 	}
 	introduction, _ := readPage(t)
-	const packages = "failover|observed|evidence|clients|search|takeover|handover|rank|fitness|export|services|timing"
-	names := regexp.MustCompile("`((?:" + packages + ")\\.\\w+)`")
-	matches := names.FindAllStringSubmatch(introduction, -1)
+	matches := regexp.MustCompile("`("+strings.Join(packages, "|")+")\\.(\\w+)`").FindAllStringSubmatch(introduction, -1)
 	if len(matches) == 0 {
 		t.Errorf("%s names no function", pagePath)
 	}
 	for _, match := range matches {
-		if !declared[match[1]] {
-			t.Errorf("%s names %s, which does not exist", pagePath, match[1])
+		if pkg, name := match[1], match[2]; !slices.Contains(declaredIn[name], pkg) {
+			t.Errorf("%s names %s.%s, which does not exist; the packages with that name are %v", pagePath, pkg, name, declaredIn[name])
 		}
 	}
 }

@@ -76,7 +76,7 @@ func (s *source) findVerdicts(t *testing.T, cluster *types.Package) {
 	s.verdicts[member("ServiceState", "LastAttempt")] = "Attempt"
 }
 
-// verdictsReadBy lists the gossiped verdicts that a rule reads, itself or through functions that are no rules.
+// verdictsReadBy lists the gossiped verdicts that a rule reads, itself or through functions that are no rules, in any package.
 func (s *source) verdictsReadBy(rule function) []string {
 	read := map[string]bool{}
 	visited := map[*ast.FuncDecl]bool{}
@@ -93,6 +93,9 @@ func (s *source) verdictsReadBy(rule function) []string {
 				return true
 			}
 			object := f.pkg.TypesInfo.Uses[name]
+			if method, ok := object.(*types.Func); ok {
+				object = method.Origin() // A method of a generic type is declared once for all instances.
+			}
 			if verdict, found := s.verdicts[object]; found {
 				read[verdict] = true
 			}
