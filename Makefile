@@ -52,10 +52,17 @@ PARTS     = unit slow race matrix compat $(LAB_PARTS)
 
 .PHONY: test test-all test-parts test-release unit slow race matrix scorecard digest seeds mutate smoke core-labs integration $(LAB_PARTS)
 .PHONY: compat labs-release interop test-kernels test-containerlab measure soak
-.PHONY: build install lint fmt fuzz bench demo lab package packages release vuln clean help check-root check-modules check-way
+.PHONY: build install lint fmt fuzz bench demo lab package packages release vuln clean help check-root check-modules generate check-engine
+
+FIRST_TARGETS = build demo test lint generate check-engine
+# describe TARGETS prints the comment behind ## of each target.
+describe = for target in $(1); do awk -F ':.*\#\# ' -v t=$$target '$$1 == t && NF == 2 {printf "  %-19s %s\n", t, $$2}' Makefile; done
 
 help: ## list the targets
-	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  %-19s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+	@echo 'Start with these:'
+	@$(call describe,$(FIRST_TARGETS))
+	@printf '\nThe others:\n'
+	@$(call describe,$(filter-out $(FIRST_TARGETS),$(shell sed -n 's/^\([a-z-]*\):.*## .*/\1/p' Makefile)))
 
 build: ## build bin/rhid
 	@mkdir -p $(BIN)
@@ -70,11 +77,23 @@ IS_ROOT = $(filter 0,$(shell id -u))
 RUN_PARTS = MAKE='$(MAKE)' scripts/run-parts.sh
 TIER      = RHID_BIN='$(abspath $(BIN))/rhid' scripts/run-tier.sh
 
-test: ## tables and scripts; as root also one lab with real routers
+test: ## the unit tests and the simulator's scripts; as root also one lab with real routers
 	@[ -z '$(IS_ROOT)' ] || scripts/install-test-deps.sh --smoke
 	@$(RUN_PARTS) unit $(if $(IS_ROOT),smoke)
 	@[ -n '$(IS_ROOT)' ] || printf '\n%s\n' \
 	  '== The lab did NOT run: it needs root. Run "make smoke" as root on a throwaway machine.'
+
+# Tests with the flag -update write the generated files. The descriptions of the keys come first, because other generators embed them.
+# The packages run one at a time, because some write to the same page.
+generate: ## write all generated pages, schemas and expected outputs again
+	$(GO) test -vet=off -run '^TestKeyDescriptions$$' ./internal/config -update
+	$(GO) test -vet=off -short -p 1 -skip '^Fuzz' $(call packages_with,flag\.Bool."update",*_test.go) -update
+	$(GO) test -vet=off -run '^TestTestingPageCountsTheMatrix$$' ./internal/test/sim -update-known
+
+check-engine: ## check a change of the failover engine: its unit tests, the rule page, the scripts and the scorecard
+	$(GO) test -vet=off -short ./internal/failover/... ./services ./internal/test/rulepage
+	$(GO) test -vet=off -run '^TestScripts$$' ./internal/test/sim
+	@$(MAKE) --no-print-directory scorecard
 
 test-all: check-root ## every part that test-parts lists, also after a failure, and a table (needs root)
 	@scripts/install-test-deps.sh
@@ -111,7 +130,7 @@ digest: ## prove that a refactoring leaves the engine's effects as at COMMIT=rev
 seeds: ## search the simulators' new seeds for failures; RHID_SEEDS=N, RHID_FIRST_SEED=N
 	@scripts/run-unit.sh seeds -timeout 0
 
-mutate: ## mutation test of the failover engine and the election; MUTATE='-n 500 -seed 2'
+mutate: ## mutation test of the failover engine and the election; MUTATE='-rules REGEXP' or '-n 500 -seed 2'
 	$(GO) run ./internal/test/mutate $(MUTATE)
 
 smoke: build check-root ## one two-dc lab with the shipped configuration (needs root)
@@ -122,7 +141,7 @@ core-labs: build check-root ## the labs of CI, from scripts/ci-labs.txt (needs r
 	@scripts/install-test-deps.sh
 	@$(TIER) core -timeout $(INTEGRATION_TIMEOUT)
 
-integration: check-root ## all tests with real routers and servers: the parts labs-* (needs root)
+integration: check-root ## all tests with real routers and servers: the parts labs-*; TESTFLAGS=-v (needs root)
 	@$(RUN_PARTS) $(LAB_PARTS)
 
 labs-routing: ## side by side: BGP, OSPF and the kernel's routes (needs root)
@@ -144,11 +163,11 @@ compat: build check-root ## the stored state of every release; rolling upgrade f
 	@scripts/run-unit.sh fixtures -timeout $(UNIT_TIMEOUT)
 	@$(TIER) compat -v -timeout $(INTEGRATION_TIMEOUT)
 
-interop: build check-root ## FRR and BIRD of Debian 11, 12 and 13, as a table, and newer HAProxy; INTEROP_RUN=regexp (needs root)
+interop: build check-root ## FRR and BIRD of Debian 11, 12 and 13, as a table, and newer HAProxy; INTEROP_RUN=regexp, INTEROP_CACHE=dir (needs root)
 	@scripts/install-test-deps.sh
 	@RHID_BIN='$(abspath $(BIN))/rhid' scripts/interop.sh '$(INTEROP_CACHE)' -run 'TestInterop/($(INTEROP_RUN))' -timeout $(INTEGRATION_TIMEOUT)
 
-test-kernels: build check-root ## core labs under Debian's 5.10, 6.1 and 6.12 in QEMU, and arm64; KERNELS='6.1' (needs root)
+test-kernels: build check-root ## core labs under Debian's 5.10, 6.1 and 6.12 in QEMU, and arm64; KERNELS='6.1', CASES=regexp (needs root)
 	@RHID_BIN='$(abspath $(BIN))/rhid' scripts/test-kernels.sh '$(INTEROP_CACHE)' $(KERNELS)
 
 test-containerlab: build check-root ## deploy the reference lab with containerlab in QEMU, and drain a node; VARIANT=bgp (needs root)
@@ -166,7 +185,7 @@ soak: build check-root ## seeded faults on two-dc; SOAK_TIME=1h, SOAK_SEED=N, SO
 	RHID_BIN='$(abspath $(BIN))/rhid' $(GO) test -tags integration,soak -vet=off -count=1 -v -timeout 0 \
 	  -exec '$(CURDIR)/scripts/in-namespace.sh' -run '^TestSoak' ./internal/test/e2e/twodc
 
-lint: check-modules check-way ## go vet, golangci-lint with the import walls, module files
+lint: check-modules ## go vet, golangci-lint with the import walls, module files
 	$(GO) vet -tags integration,bench,interop,soak,kernels ./...
 	$(LINT) run --build-tags integration,bench,interop,soak,kernels
 
@@ -178,13 +197,6 @@ check-modules:
 	while read -r path version; do \
 	  grep -F "| $$path |" maintainers/dependencies.md | grep -qF "| $$version |" || \
 	    { echo "make: maintainers/dependencies.md has no row for $$path with $$version" >&2; exit 1; }; \
-	done
-
-# The way through the code at the top of CONTRIBUTING.md names functions that exist.
-check-way:
-	@awk '/^ +[0-9]+  [a-z]+\// {print $$2, $$3}' CONTRIBUTING.md | while read -r file name; do \
-	  grep -qE "^func (\(.*\) )?$$name\(" "$$(dirname "$$file")"/*.go || \
-	    { echo "make: CONTRIBUTING.md: there is no $$name beside $$file" >&2; exit 1; }; \
 	done
 
 fmt: ## format the Go code

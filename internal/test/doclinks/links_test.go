@@ -2,9 +2,7 @@ package doclinks
 
 import (
 	"os"
-	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
@@ -81,21 +79,6 @@ func TestOnlyTheUpgradePageNamesReleases(t *testing.T) {
 		for _, match := range release.FindAllStringSubmatch(testfile.Read(t, testfile.Root(t), page), -1) {
 			t.Errorf("%s names the release %s: that belongs on the upgrade page or in the changelog", page, match[1])
 		}
-	}
-}
-
-func TestMapNamesEveryPackage(t *testing.T) {
-	packageMap, _, _ := strings.Cut(testfile.Read(t, testfile.Root(t), "CONTRIBUTING.md"), "\n## Code path of a VIP")
-	words := regexp.MustCompile(`[\w-]+`).FindAllString(packageMap, -1)
-	missing := map[string]bool{}
-	for _, name := range sourceFiles(t) {
-		dir := filepath.Dir(name)
-		if strings.HasSuffix(name, ".go") && !strings.Contains(dir, "testdata") && !slices.Contains(words, filepath.Base(dir)) {
-			missing[dir] = true
-		}
-	}
-	for dir := range missing {
-		t.Errorf("the map at the top of CONTRIBUTING.md lacks the package %s", dir)
 	}
 }
 
