@@ -8,11 +8,12 @@ import (
 	"slices"
 	"time"
 
-	"rhid/internal/sys/nft"
-
 	"github.com/google/nftables"
 	"github.com/google/nftables/expr"
 	"golang.org/x/sys/unix"
+
+	"rhid/internal/sys/ippacket"
+	"rhid/internal/sys/nft"
 )
 
 // Forwarded packets pass through the host's output chains, untracked, where a firewall may drop them. The ARP probes do
@@ -104,20 +105,11 @@ func (f family) firstVIP(p plan) (vip netip.Addr) {
 
 // testPacket builds the self-test's packet. Its TCP checksum is wrong, so that it has no effect if the rules are missing.
 func testPacket(source, vip netip.Addr, sourcePort []byte) []byte {
-	const hopLimit, ipv4Size, https = 64, 40, 443
+	const hopLimit, https = 64, 443
 	tcp := slices.Concat(sourcePort, binary.BigEndian.AppendUint16(nil, https), []byte(testNumbers), make([]byte, 8))
 	tcp[12] = tcpHeaderSize / 4 << 4
 	tcp[13] = flagACK
-	if vip.Is6() {
-		return slices.Concat([]byte{0x60, 0, 0, 0, 0, tcpHeaderSize, unix.IPPROTO_TCP, hopLimit}, source.AsSlice(), vip.AsSlice(), tcp)
-	}
-	header := slices.Concat([]byte{0x45, 0, 0, ipv4Size, 0, 0, 0, 0, hopLimit, unix.IPPROTO_TCP, 0, 0}, source.AsSlice(), vip.AsSlice())
-	sum := 0
-	for word := range slices.Chunk(header, 2) {
-		sum += int(binary.BigEndian.Uint16(word))
-	}
-	binary.BigEndian.PutUint16(header[10:], ^uint16(sum%0xffff))
-	return append(header, tcp...)
+	return ippacket.Header{From: source, To: vip, Protocol: unix.IPPROTO_TCP, HopLimit: hopLimit}.Packet(tcp)
 }
 
 // sendTestPacket sends the self-test's packet by the route to the loopback address. It reports whether the packet

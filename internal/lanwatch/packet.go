@@ -8,6 +8,8 @@ import (
 	"slices"
 
 	"golang.org/x/sys/unix"
+
+	"rhid/internal/sys/ippacket"
 )
 
 // This file has the packets of ARP (RFC 826) and of neighbour discovery (RFC 4861), without their Ethernet headers.
@@ -36,24 +38,12 @@ func buildRequest(fromMAC net.HardwareAddr, from, target netip.Addr) (packet []b
 		packet = slices.Concat([]byte(arpHeader+arpRequest), fromMAC, from.AsSlice(), make([]byte, ethernetAddressLen), target.AsSlice())
 		return packet, bytes.Repeat([]byte{0xff}, ethernetAddressLen)
 	}
-	group := netip.MustParseAddr("ff02::1:ff00:0").AsSlice() // the solicited-node address
+	group := netip.MustParseAddr("ff02::1:ff00:0").As16() // the solicited-node address
 	copy(group[13:], target.AsSlice()[13:])
 	message := slices.Concat([]byte{solicitation, 0, 0, 0, 0, 0, 0, 0}, target.AsSlice(), []byte(sourceLinkAddress), fromMAC)
-	length := byte(len(message))
-	pseudoHeader := slices.Concat(from.AsSlice(), group, []byte{0, length, 0, unix.IPPROTO_ICMPV6})
-	binary.BigEndian.PutUint16(message[2:], checksum(slices.Concat(pseudoHeader, message)))
-	header := []byte{0x60, 0, 0, 0, 0, length, unix.IPPROTO_ICMPV6, onLinkHopLimit}
-	return slices.Concat(header, from.AsSlice(), group, message), slices.Concat([]byte{0x33, 0x33}, group[12:])
-}
-
-// checksum returns the Internet checksum of an even number of bytes.
-func checksum(data []byte) uint16 {
-	var sum uint32
-	for word := range slices.Chunk(data, 2) {
-		sum += uint32(binary.BigEndian.Uint16(word))
-		sum = sum&0xffff + sum>>16
-	}
-	return ^uint16(sum)
+	header := ippacket.Header{From: from, To: netip.AddrFrom16(group), Protocol: unix.IPPROTO_ICMPV6, HopLimit: onLinkHopLimit}
+	binary.BigEndian.PutUint16(message[2:], header.TransportChecksum(message))
+	return header.Packet(message), slices.Concat([]byte{0x33, 0x33}, group[12:])
 }
 
 // parseAnswer returns the address that an ARP reply or a neighbour advertisement claims.

@@ -21,6 +21,7 @@ import (
 	"rhid/internal/sys/capture"
 	"rhid/internal/sys/conntrack"
 	"rhid/internal/sys/ipaddr"
+	"rhid/internal/sys/ippacket"
 	"rhid/internal/sys/rawsock"
 	"rhid/internal/sys/vrf"
 )
@@ -276,4 +277,4 @@ func destinationOf(control []byte) netip.Addr {
 	return ipaddr.OfSocket(destination).Addr()
 }
 
-func networkOrder(v uint16) uint16 { return binary.NativeEndian.Uint16(appendWords(nil, v)) }
+func networkOrder(v uint16) uint16 { return binary.NativeEndian.Uint16(ippacket.Words(v)) }

@@ -8,6 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"rhid/internal/sys/capture"
+	"rhid/internal/sys/ippacket"
 	"rhid/internal/sys/probemark"
 )
 
@@ -23,29 +24,18 @@ const (
 
 // buildPacket returns an IP packet with a UDP datagram. Fixed ports keep the probes of a VIP on one ECMP path.
 func buildPacket(from, to netip.Addr, sourcePort, port uint16, payload []byte) []byte {
-	udp := append(appendWords(nil, sourcePort, port, uint16(capture.UDPHeader+len(payload)), 0), payload...)
-	sum := transportChecksum(from, to, unix.IPPROTO_UDP, udp)
+	udp := append(ippacket.Words(sourcePort, port, uint16(capture.UDPHeader+len(payload)), 0), payload...)
+	header := ipHeader(from, to, unix.IPPROTO_UDP)
+	sum := header.TransportChecksum(udp)
 	if sum == 0 { // zero would mean "no checksum" (RFC 768)
 		sum = 0xffff
 	}
 	binary.BigEndian.PutUint16(udp[6:], sum)
-	return withIPHeader(from, to, unix.IPPROTO_UDP, udp)
+	return header.Packet(udp)
 }
 
-func withIPHeader(from, to netip.Addr, protocol uint16, payload []byte) []byte {
-	length := uint16(len(payload))
-	addresses := slices.Concat(from.AsSlice(), to.AsSlice())
-	if to.Is6() {
-		return slices.Concat(appendWords(nil, 0x6000, 0, length, protocol<<8|hopLimit), addresses, payload)
-	}
-	header := append(appendWords(nil, 0x4500, capture.IPv4Header+length, 0, unix.IP_DF, hopLimit<<8|protocol, 0), addresses...)
-	binary.BigEndian.PutUint16(header[10:], checksum(header))
-	return append(header, payload...)
-}
-
-// transportChecksum covers a payload and its pseudo-header.
-func transportChecksum(from, to netip.Addr, protocol uint16, payload []byte) uint16 {
-	return checksum(slices.Concat(from.AsSlice(), to.AsSlice(), appendWords(nil, protocol, uint16(len(payload))), payload))
+func ipHeader(from, to netip.Addr, protocol byte) ippacket.Header {
+	return ippacket.Header{From: from, To: to, Protocol: protocol, HopLimit: hopLimit, DontFragment: true}
 }
 
 // buildServicePacket returns a Request or an Abort as an IP packet.
@@ -61,22 +51,24 @@ func buildServicePacket(from netip.Addr, s ServicePacket) []byte {
 		flags = capture.RST
 		options = nil
 	}
-	tcp := binary.BigEndian.AppendUint32(appendWords(nil, s.ClientPort, s.Port), sequence)
+	tcp := binary.BigEndian.AppendUint32(ippacket.Words(s.ClientPort, s.Port), sequence)
 	size := uint16(capture.TCPHeader + 2*len(options))
-	tcp = appendWords(appendWords(tcp, 0, 0, size/4<<12|flags, probemark.Window, 0, 0), options...)
-	binary.BigEndian.PutUint16(tcp[16:], transportChecksum(from, s.Server, unix.IPPROTO_TCP, tcp))
-	return withIPHeader(from, s.Server, unix.IPPROTO_TCP, tcp)
+	tcp = slices.Concat(tcp, ippacket.Words(0, 0, size/4<<12|flags, probemark.Window, 0, 0), ippacket.Words(options...))
+	header := ipHeader(from, s.Server, unix.IPPROTO_TCP)
+	binary.BigEndian.PutUint16(tcp[16:], header.TransportChecksum(tcp))
+	return header.Packet(tcp)
 }
 
 func buildEcho(from netip.Addr, s ServicePacket) []byte {
-	icmp := binary.BigEndian.AppendUint32(appendWords(nil, capture.EchoRequest4<<8, 0, s.ClientPort, 0), s.Sequence)
+	icmp := binary.BigEndian.AppendUint32(ippacket.Words(capture.EchoRequest4<<8, 0, s.ClientPort, 0), s.Sequence)
 	if s.Server.Is4() {
-		binary.BigEndian.PutUint16(icmp[2:], checksum(icmp))
-		return withIPHeader(from, s.Server, unix.IPPROTO_ICMP, icmp)
+		binary.BigEndian.PutUint16(icmp[2:], ippacket.Checksum(icmp))
+		return ipHeader(from, s.Server, unix.IPPROTO_ICMP).Packet(icmp)
 	}
 	icmp[0] = capture.EchoRequest6
-	binary.BigEndian.PutUint16(icmp[2:], transportChecksum(from, s.Server, unix.IPPROTO_ICMPV6, icmp))
-	return withIPHeader(from, s.Server, unix.IPPROTO_ICMPV6, icmp)
+	header := ipHeader(from, s.Server, unix.IPPROTO_ICMPV6)
+	binary.BigEndian.PutUint16(icmp[2:], header.TransportChecksum(icmp))
+	return header.Packet(icmp)
 }
 
 // parseServicePacket reads an IP packet that may belong to a service probe. It ignores checksums, which an offloading host leaves out.
@@ -153,23 +145,4 @@ func splitIP(packet []byte) (from, to netip.Addr, protocol byte, payload []byte)
 		return netip.AddrFrom16([16]byte(packet[8:])), netip.AddrFrom16([16]byte(packet[24:])), packet[6], packet[capture.IPv6Header:]
 	}
 	return from, to, 0, nil
-}
-
-func appendWords(b []byte, words ...uint16) []byte {
-	for _, word := range words {
-		b = binary.BigEndian.AppendUint16(b, word)
-	}
-	return b
-}
-
-// checksum is the Internet checksum (RFC 1071) of data of even length.
-func checksum(data []byte) uint16 {
-	var sum uint32
-	for ; len(data) >= 2; data = data[2:] {
-		sum += uint32(binary.BigEndian.Uint16(data))
-	}
-	for sum > 0xffff {
-		sum = sum>>16 + sum&0xffff
-	}
-	return ^uint16(sum)
 }

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"rhid/internal/sys/capture"
+	"rhid/internal/sys/ippacket"
 	"rhid/internal/sys/probemark"
 )
 
@@ -169,8 +170,8 @@ func FuzzParseServicePacket(f *testing.F) {
 		}
 		server, client := netip.MustParseAddr(addresses[1]), netip.MustParseAddr(addresses[0])
 		for window, kind := range map[uint16]PacketKind{0: Proxy, 1: Accept, 64240: Accept} {
-			synAck := appendWords(nil, 443, probemark.FirstPort, 0, 0, 0, 8, 5<<12|capture.SYN|capture.ACK, window, 0, 0)
-			packet := withIPHeader(server, client, unix.IPPROTO_TCP, synAck)
+			synAck := ippacket.Words(443, probemark.FirstPort, 0, 0, 0, 8, 5<<12|capture.SYN|capture.ACK, window, 0, 0)
+			packet := ipHeader(server, client, unix.IPPROTO_TCP).Packet(synAck)
 			want := ServicePacket{Kind: kind, Server: server, Port: 443, ClientPort: probemark.FirstPort, Sequence: 7}
 			if got, ok := parseServicePacket(packet); !ok || got != want {
 				f.Errorf("a SYN-ACK with window %d is read as %+v, %v", window, got, ok)

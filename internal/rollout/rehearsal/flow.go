@@ -9,11 +9,11 @@ import (
 	"encoding/binary"
 	"fmt"
 	"net/netip"
-	"slices"
 
 	"golang.org/x/sys/unix"
 
 	"rhid/internal/sys/capture"
+	"rhid/internal/sys/ippacket"
 )
 
 // Protocol is the kind of a flow's packets.
@@ -97,28 +97,14 @@ const (
 	highestTTL = 255
 )
 
-func words(values ...uint16) (b []byte) {
-	for _, value := range values {
-		b = binary.BigEndian.AppendUint16(b, value)
-	}
-	return b
-}
-
 // encode returns the packet with its IP header.
 func (p packet) encode() []byte {
 	protocol, payload := p.transport()
-	addresses := slices.Concat(p.From.AsSlice(), p.To.AsSlice())
-	ttl := byte(highestTTL)
+	header := ippacket.Header{From: p.From, To: p.To, Protocol: protocol, HopLimit: highestTTL, ID: p.serial}
 	if p.Protocol == OSPF {
-		ttl = 1
+		header.HopLimit = 1
 	}
-	if p.From.Is6() {
-		return slices.Concat(words(0x6000, p.serial, uint16(len(payload))), []byte{protocol, ttl}, addresses, payload)
-	}
-	const headerSize, checksumAt = 20, 10
-	header := slices.Concat(words(0x4500, uint16(headerSize+len(payload)), p.serial, 0), []byte{ttl, protocol, 0, 0}, addresses)
-	binary.BigEndian.PutUint16(header[checksumAt:], checksum(header))
-	return append(header, payload...)
+	return header.Packet(payload)
 }
 
 // transport returns what follows the IP header. Connection tracking takes a packet with a wrong checksum for invalid.
@@ -133,18 +119,18 @@ func (p packet) transport() (protocol byte, payload []byte) {
 		checksumAt = 16
 	case p.Protocol == UDP:
 		protocol = unix.IPPROTO_UDP
-		payload = words(p.FromPort, p.ToPort, capture.UDPHeader, 0)
+		payload = ippacket.Words(p.FromPort, p.ToPort, capture.UDPHeader, 0)
 		checksumAt = 6
 	case p.From.Is6():
 		protocol = unix.IPPROTO_ICMPV6
 		payload = p.icmp()
 	default:
 		payload = p.icmp()
-		binary.BigEndian.PutUint16(payload[checksumAt:], checksum(payload))
+		binary.BigEndian.PutUint16(payload[checksumAt:], ippacket.Checksum(payload))
 		return unix.IPPROTO_ICMP, payload
 	}
-	pseudoHeader := slices.Concat(p.From.AsSlice(), p.To.AsSlice(), words(uint16(protocol), uint16(len(payload))))
-	binary.BigEndian.PutUint16(payload[checksumAt:], checksum(append(pseudoHeader, payload...)))
+	header := ippacket.Header{From: p.From, To: p.To, Protocol: protocol}
+	binary.BigEndian.PutUint16(payload[checksumAt:], header.TransportChecksum(payload))
 	return protocol, payload
 }
 
@@ -167,7 +153,7 @@ func (p packet) handshake() []byte {
 		flags |= capture.ACK
 		acknowledged = 1
 	}
-	return words(p.FromPort, p.ToPort, 0, 0, 0, acknowledged, headerLength|flags, window, 0, 0, sizeOption, segmentSize)
+	return ippacket.Words(p.FromPort, p.ToPort, 0, 0, 0, acknowledged, headerLength|flags, window, 0, 0, sizeOption, segmentSize)
 }
 
 func (p packet) icmp() []byte {
@@ -175,7 +161,7 @@ func (p packet) icmp() []byte {
 	var kind uint16
 	switch {
 	case p.Protocol == Discovery:
-		return append(words(solicitation<<8, 0, 0, 0), p.To.AsSlice()...)
+		return append(ippacket.Words(solicitation<<8, 0, 0, 0), p.To.AsSlice()...)
 	case p.From.Is6() && p.isReply:
 		kind = echoReply6
 	case p.From.Is6():
@@ -185,17 +171,5 @@ func (p packet) icmp() []byte {
 	default:
 		kind = echo4
 	}
-	return words(kind<<8, 0, p.FromPort, 1)
-}
-
-// checksum is that of RFC 1071, for an even number of bytes.
-func checksum(b []byte) uint16 {
-	var sum uint32
-	for word := range slices.Chunk(b, 2) {
-		sum += uint32(binary.BigEndian.Uint16(word))
-	}
-	for sum > 0xffff {
-		sum = sum>>16 + sum&0xffff
-	}
-	return ^uint16(sum)
+	return ippacket.Words(kind<<8, 0, p.FromPort, 1)
 }

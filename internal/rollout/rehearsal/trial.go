@@ -14,6 +14,7 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
+	"rhid/internal/sys/ippacket"
 	"rhid/internal/sys/nft"
 	"rhid/internal/sys/owned"
 	"rhid/internal/sys/rawsock"
@@ -146,7 +147,7 @@ func addCounters(conn *nftables.Conn, packets []packet) *nftables.Table {
 			serial.Offset = 2
 		}
 		conn.AddRule(&nftables.Rule{Table: table, Chain: chain, UserData: []byte(strconv.Itoa(int(p.serial))), Exprs: nft.Clause{
-			nft.LoadMeta(expr.MetaKeyNFPROTO), nft.Equals(family), serial, nft.Equals(words(p.serial)...), &expr.Counter{},
+			nft.LoadMeta(expr.MetaKeyNFPROTO), nft.Equals(family), serial, nft.Equals(ippacket.Words(p.serial)...), &expr.Counter{},
 		}})
 	}
 	return table
