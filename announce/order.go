@@ -4,6 +4,8 @@ import (
 	"net/netip"
 	"slices"
 	"time"
+
+	"rhid/internal/sys/times"
 )
 
 // gatherFor is how long status changes are coalesced before Changed fires.
@@ -34,7 +36,7 @@ func (a *Announcer) update(now time.Time) {
 	}
 	var next time.Time
 	for _, v := range a.timed {
-		next = earlier(next, v.due)
+		next = times.MinNonZero(next, v.due)
 	}
 	a.timer.Stop()
 	if !next.IsZero() {
@@ -56,7 +58,7 @@ func (a *Announcer) updateVIP(p netip.Prefix, v *vip, now time.Time) {
 	}
 	a.setReleased(p, v, now)
 	v.due = a.wantLocal(p, v, now)
-	v.due = earlier(v.due, a.wantRoutes(p, v, now))
+	v.due = times.MinNonZero(v.due, a.wantRoutes(p, v, now))
 	switch {
 	case a.finished(p, v):
 		delete(a.vips, p)
@@ -143,11 +145,4 @@ func (a *Announcer) finished(p netip.Prefix, v *vip) bool {
 	unsettled := func(r *Reconciler) bool { return !r.Status(p).Settled() }
 	withdrawn := v.removed && !v.released.IsZero() && !slices.ContainsFunc(a.routes, unsettled)
 	return withdrawn && !a.address.Status(p).Here
-}
-
-func earlier(a, b time.Time) time.Time {
-	if a.IsZero() || (!b.IsZero() && b.Before(a)) {
-		return b
-	}
-	return a
 }

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"golang.org/x/time/rate"
+
+	"rhid/internal/sys/times"
 )
 
 // Ports (RFC 5881, 4; RFC 5883, 5).
@@ -129,7 +131,7 @@ func (e *entry) shutdownDone(now time.Time) bool {
 }
 
 // due returns the next deadline, or zero if there is none.
-func (e *entry) due() time.Time { return earlier(e.session.due(), e.nextAdminDown) }
+func (e *entry) due() time.Time { return times.MinNonZero(e.session.due(), e.nextAdminDown) }
 
 // planned reports whether either side shut the session down administratively.
 func (e *entry) planned() bool { return e.state == AdminDown || e.remoteState == AdminDown }

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"rhid/internal/sys/times"
 )
 
 // slowInterval is the minimum transmit interval of a session that is not up (RFC 5880, 6.8.3).
@@ -276,12 +278,4 @@ func (s *session) build() packet {
 	}
 }
 
-func (s *session) due() time.Time { return earlier(s.nextTx, s.detectAt()) }
-
-// earlier returns the earlier of two deadlines. Zero means none.
-func earlier(a, b time.Time) time.Time {
-	if a.IsZero() || (!b.IsZero() && b.Before(a)) {
-		return b
-	}
-	return a
-}
+func (s *session) due() time.Time { return times.MinNonZero(s.nextTx, s.detectAt()) }

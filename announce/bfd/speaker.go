@@ -15,6 +15,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"rhid/announce"
+	"rhid/internal/sys/times"
 )
 
 const (
@@ -160,10 +161,10 @@ func (s *Speaker) runTimers(now time.Time) time.Time {
 		if alive {
 			s.sendDue(e, now)
 		}
-		next = earlier(next, e.due())
+		next = times.MinNonZero(next, e.due())
 	}
 	s.removeClosed(now)
-	next = earlier(next, s.openAt)
+	next = times.MinNonZero(next, s.openAt)
 	if !alive && next.Before(now.Add(alivePollInterval)) {
 		next = now.Add(alivePollInterval)
 	}

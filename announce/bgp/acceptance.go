@@ -7,6 +7,7 @@ import (
 
 	"rhid/announce"
 	"rhid/announce/bgp/internal/adjout"
+	"rhid/internal/sys/times"
 )
 
 // refusalDelay is how long a BMP withdrawal must persist to count as a rejection: the report of an earlier
@@ -30,7 +31,7 @@ func (s *Speaker) sentPlace(n *neighbour, p netip.Prefix, sent adjout.Route) ann
 	now := time.Now()
 	advertised := s.seen.at[p][n.place]
 	view := n.bmpView.Evidence(p, now)
-	timedOut := now.Sub(later(later(sent.At, advertised.At), view.Since)) >= s.set.AcceptTimeout
+	timedOut := now.Sub(times.Max(times.Max(sent.At, advertised.At), view.Since)) >= s.set.AcceptTimeout
 	refused := func(doubt announce.Doubt, cause string) announce.Place {
 		return announce.Place{Name: n.place, State: announce.Refused, Doubt: doubt, Why: cause + n.orNextHop(p)}
 	}

@@ -11,6 +11,7 @@ import (
 
 	"rhid/announce/bgp/internal/diagnose"
 	"rhid/internal/sys/rawsock"
+	"rhid/internal/sys/times"
 )
 
 const (
@@ -128,7 +129,7 @@ func (s *Speaker) startSession(n *neighbour, c *net.TCPConn, dialled bool) {
 	}
 	n.conns = append(n.conns, x)
 	if !dialled {
-		n.dialAt = later(n.dialAt, time.Now().Add(n.conf.ConnectRetry)) // avoids a connection collision
+		n.dialAt = times.Max(n.dialAt, time.Now().Add(n.conf.ConnectRetry)) // avoids a connection collision
 	}
 	s.mu.Unlock()
 	if oldest != nil {

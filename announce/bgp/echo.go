@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"rhid/announce/bgp/internal/adjout"
+	"rhid/internal/sys/times"
 )
 
 // An echo is this node's own route, advertised back by a router. A missing echo shows that the router refused the route,
@@ -83,7 +84,7 @@ func (s *Speaker) echoIsMissing(n *neighbour, p netip.Prefix, sent adjout.Route,
 	}
 	others := s.echoIndex(n)[p.Addr().Is4()]
 	// A withdrawal shows when the router made its selection. Echoes from before that time prove nothing.
-	selected := later(sent.At, advertised.At.Add(-sameSelection))
+	selected := times.Max(sent.At, advertised.At.Add(-sameSelection))
 	span := others.seconds[n.second(sent)]
 	sentTogether := others.batches[sent.Batch].After(selected)
 	sentBetween := span[0].Before(sent.At) && span[1].After(selected)
@@ -124,12 +125,12 @@ func (x *echoIndex) add(sent adjout.Route, second int64, received time.Time) {
 	if x.oldest.IsZero() || received.Before(x.oldest) {
 		x.oldest = received
 	}
-	x.batches[sent.Batch] = later(x.batches[sent.Batch], received)
+	x.batches[sent.Batch] = times.Max(x.batches[sent.Batch], received)
 	span, known := x.seconds[second]
 	if !known || sent.At.Before(span[0]) {
 		span[0] = sent.At
 	}
-	span[1] = later(span[1], sent.At)
+	span[1] = times.Max(span[1], sent.At)
 	x.seconds[second] = span
 }
 

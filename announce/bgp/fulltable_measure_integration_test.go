@@ -107,8 +107,8 @@ func (b *harness) measure(r *router, done func() bool) cost {
 	return c.and(cost{took: took})
 }
 
-// times ends a measurement after n withdrawals.
-func times(n int) func() bool { return func() bool { n--; return n < 0 } }
+// stopAfter ends a measurement after n withdrawals.
+func stopAfter(n int) func() bool { return func() bool { n--; return n < 0 } }
 
 // A full table from one neighbour costs no memory and does not delay withdrawals to others, during or after the transfer.
 func TestFullTable(t *testing.T) {
@@ -128,7 +128,7 @@ func TestFullTable(t *testing.T) {
 	b := startWith(t, st)
 	b.addr = netip.AddrPortFrom(netip.MustParseAddr("127.0.0.1"), 179)
 	b.join(r)
-	alone := b.measure(r, times(500))
+	alone := b.measure(r, stopAfter(500))
 	t.Logf("%-28s %v", "without it:", alone)
 
 	within := func(what string, c cost, megabytes float64) (misses []string) {
@@ -151,7 +151,7 @@ func TestFullTable(t *testing.T) {
 		p50 := 3*alone.p50 + time.Millisecond
 		p99 := 3*alone.p99 + 5*time.Millisecond
 		for range attempts {
-			c := b.measure(r, times(500))
+			c := b.measure(r, stopAfter(500))
 			if len(within(what, c, megabytes)) == 0 && c.p50 <= p50 && c.p99 <= p99 {
 				return
 			}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"rhid/announce/bgp/internal/codec"
+	"rhid/internal/sys/times"
 )
 
 const (
@@ -204,7 +205,7 @@ func (x *session) receiveLoop(r *bufio.Reader, buf []byte) *fault {
 			b := m.Body()
 			now := time.Now()
 			if last := refreshedAt[b[1]]; validRefresh(x.open, b, x.n.conf) && !last.After(now) {
-				next := later(now, last.Add(refreshEvery))
+				next := times.Max(now, last.Add(refreshEvery))
 				v4 := b[1] == codec.AFIIPv4
 				refreshedAt[b[1]] = next
 				time.AfterFunc(next.Sub(now), func() { x.resendFamily(v4) })

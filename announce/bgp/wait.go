@@ -12,10 +12,3 @@ func pause(done <-chan struct{}, d time.Duration) {
 	case <-time.After(d):
 	}
 }
-
-func later(a, b time.Time) time.Time {
-	if a.After(b) {
-		return a
-	}
-	return b
-}

@@ -7,6 +7,7 @@ import (
 	"rhid/cluster"
 	"rhid/internal/api/control"
 	"rhid/internal/audit/journal"
+	"rhid/internal/sys/times"
 )
 
 // startRecords is how long before Status.Started a daemon may write its first records.
@@ -19,7 +20,7 @@ func (v *view) blindTime(recorded []control.Event) (blind journal.Period, exists
 	blind.To = v.Started.Add(-startRecords)
 	for i := range recorded {
 		if e := &recorded[i]; e.Node == v.Node && e.Time.Before(blind.To) {
-			blind.From = latest(blind.From, e.Time)
+			blind.From = times.Max(blind.From, e.Time)
 		}
 	}
 	isAbsent := func(h column) bool { return h.Liveness != string(cluster.Alive) }

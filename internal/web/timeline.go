@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"rhid/internal/api/control"
+	"rhid/internal/sys/times"
 )
 
 const (
@@ -70,8 +71,8 @@ func (v *view) timeline(held []control.Held) {
 		v.Ticks = append(v.Ticks, start.Add(i*v.Now.Sub(start)/4))
 	}
 	for _, gap := range v.summary.Unobserved {
-		if gap.To.Sub(latest(gap.From, start)) >= shortestGap {
-			v.Gaps = append(v.Gaps, v.barOf(control.Held{From: latest(gap.From, start), To: gap.To}, start))
+		if gap.To.Sub(times.Max(gap.From, start)) >= shortestGap {
+			v.Gaps = append(v.Gaps, v.barOf(control.Held{From: times.Max(gap.From, start), To: gap.To}, start))
 		}
 	}
 	for i := range v.Services {
@@ -100,7 +101,7 @@ func (v *view) timelineStart(periods map[string][]control.Held) time.Time {
 	if start.Equal(v.Now) {
 		return oldest
 	}
-	return latest(start, oldest)
+	return times.Max(start, oldest)
 }
 
 // tracksOf returns the tracks of one service, in the order of the map's columns.
@@ -132,7 +133,7 @@ func (v *view) barsOf(h control.Held, periods []control.Held, start time.Time) (
 	end := cmp.Or(h.To, v.Now)
 	rest := h
 	add := func(until time.Time, isBehind bool) {
-		if until.After(latest(rest.From, start)) {
+		if until.After(times.Max(rest.From, start)) {
 			b := v.barOf(control.Held{Service: h.Service, Node: h.Node, From: rest.From, To: until}, start)
 			b.Behind = isBehind
 			bars = append(bars, b)
@@ -146,7 +147,7 @@ func (v *view) barsOf(h control.Held, periods []control.Held, start time.Time) (
 		slices.SortFunc(better, func(a, b control.Held) int { return a.From.Compare(b.From) })
 		for _, other := range better {
 			add(other.From, false)
-			add(earliest(cmp.Or(other.To, v.Now), end), true)
+			add(times.Min(cmp.Or(other.To, v.Now), end), true)
 		}
 	}
 	if bars == nil || rest.From.Before(end) {
@@ -157,15 +158,11 @@ func (v *view) barsOf(h control.Held, periods []control.Held, start time.Time) (
 
 // barOf places a period on a timeline that begins at start.
 func (v *view) barOf(h control.Held, start time.Time) bar {
-	to := earliest(cmp.Or(h.To, v.Now), v.Now)
-	from := earliest(latest(h.From, start), to) // It may have begun after the snapshot, or the node's clock may be ahead.
+	to := times.Min(cmp.Or(h.To, v.Now), v.Now)
+	from := times.Min(times.Max(h.From, start), to) // It may have begun after the snapshot, or the node's clock may be ahead.
 	percent := func(d time.Duration) float64 { return 100 * float64(d) / float64(v.Now.Sub(start)) }
 	return bar{Held: h, X: percent(from.Sub(start)), Width: percent(to.Sub(from)), Length: to.Sub(from)}
 }
-
-func earliest(a, b time.Time) time.Time { return slices.MinFunc([]time.Time{a, b}, time.Time.Compare) }
-
-func latest(a, b time.Time) time.Time { return slices.MaxFunc([]time.Time{a, b}, time.Time.Compare) }
 
 // HasShortHistory reports whether this node has started within timelineWindow. It knows the time before only as far as its
 // stored journal and its peers have it.

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"rhid/cluster/internal/events"
+	"rhid/internal/sys/times"
 )
 
 // Suspect handles memberlist's report of a failure, which anyone with the gossip key can forge.
@@ -35,7 +36,7 @@ func (t *Table) suspicionDeadline(p *Peer) time.Time {
 	case p.LastSeen.After(p.suspectedAt):
 		return p.LastSeen.Add(3 * silence)
 	case p.probed:
-		return later(p.suspectedAt.Add(t.Profile.ProbeTimeout), p.LastSeen.Add(silence))
+		return times.Max(p.suspectedAt.Add(t.Profile.ProbeTimeout), p.LastSeen.Add(silence))
 	default:
 		return p.suspectedAt
 	}

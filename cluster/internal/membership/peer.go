@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"rhid/cluster/internal/identity"
+	"rhid/internal/sys/times"
 )
 
 // Liveness is a node's membership status.
@@ -86,7 +87,9 @@ func (p *Peer) Challenge(now time.Time) {
 	}
 }
 
-func (p *Peer) silentFor(now time.Time) time.Duration { return now.Sub(later(p.LastSeen, p.AliveAt)) }
+func (p *Peer) silentFor(now time.Time) time.Duration {
+	return now.Sub(times.Max(p.LastSeen, p.AliveAt))
+}
 
 // MissedPings reports whether a live peer has sent no UDP reply for that many rounds of probes. It counts only the time
 // since the last stall of this node, because a stalled node sends no pings.
@@ -97,7 +100,7 @@ func (p *Peer) SendsNoPackets(rounds int, now time.Time) bool {
 	last := p.Pong
 	if prober := p.table.Prober; prober != nil {
 		packet, _ := prober.LastPacket(p.Node.Address)
-		last = later(last, packet)
+		last = times.Max(last, packet)
 	}
 	return p.isOverdue(last, rounds, now)
 }
@@ -105,7 +108,7 @@ func (p *Peer) SendsNoPackets(rounds int, now time.Time) bool {
 func (p *Peer) isOverdue(last time.Time, rounds int, now time.Time) bool {
 	t := p.table
 	limit := t.Profile.ProbeInterval*time.Duration(len(t.Peers)*rounds) + time.Second + t.LagAllowance(now)
-	return p.Alive && !t.IsStalled(now) && now.Sub(later(later(p.AliveAt, last), t.resumedAt)) > limit
+	return p.Alive && !t.IsStalled(now) && now.Sub(times.Max(times.Max(p.AliveAt, last), t.resumedAt)) > limit
 }
 
 // RoundTrip returns the round-trip time to the peer, or 0 if it is unknown. It is measured over TCP, because memberlist
@@ -123,11 +126,4 @@ func (p *Peer) RoundTrip() time.Duration {
 // the gate does for an address that is not configured.
 func (p *Peer) ResetsConnections() bool {
 	return !p.Alive && p.WasReset
-}
-
-func later(a, b time.Time) time.Time {
-	if a.After(b) {
-		return a
-	}
-	return b
 }

@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"rhid/internal/sys/times"
 )
 
 const (
@@ -135,7 +137,7 @@ func (s *serviceLedger) routeless(end time.Time) periods {
 func splitAtRecovery(recorded []Period, measured periods) (shortened, outdated []Period) {
 	for _, p := range recorded {
 		if recent := measured.overlapping(Period{From: p.To.Add(-stateLag), To: p.To}); len(recent) > 0 {
-			recovery := earlier(p.To, later(p.From, recent[len(recent)-1].To))
+			recovery := times.Min(p.To, times.Max(p.From, recent[len(recent)-1].To))
 			outdated = append(outdated, Period{From: recovery, To: p.To})
 			p.To = recovery
 		}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"rhid/internal/api/control"
+	"rhid/internal/sys/times"
 	"rhid/services"
 )
 
@@ -109,7 +110,7 @@ func (s *serviceLedger) explain(outages periods) {
 	// A state that names a node is a fault too. It is dated late, so that the node's own, more exact record comes first.
 	for _, p := range s.found.failing {
 		if p.Node != "" && outages.includes(p.From) {
-			at := earlier(p.To, p.From.Add(causeDelay))
+			at := times.Min(p.To, p.From.Add(causeDelay))
 			s.faults = append(s.faults, cause{at: at, node: p.Node, text: withDetail(notServed+" by "+p.Node, p.Cause)})
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"rhid/internal/sys/times"
 	"rhid/services"
 )
 
@@ -78,7 +79,7 @@ func (h *routeHistory) beginFailure(at serviceAtNode, lastGood time.Time) *nodeF
 
 func (h *routeHistory) endFailures(service string, when time.Time) {
 	for _, o := range h.ongoing[service] {
-		o.replaced = later(o.lastGood, when)
+		o.replaced = times.Max(o.lastGood, when)
 	}
 	delete(h.ongoing, service)
 }
@@ -99,7 +100,7 @@ func (h *routeHistory) servedSince(service string) (since time.Time, served bool
 			continue
 		}
 		served = true
-		since = later(held.From, since)
+		since = times.Max(held.From, since)
 	}
 	return since, served
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"rhid/internal/api/control"
+	"rhid/internal/sys/times"
 	"rhid/services"
 )
 
@@ -211,7 +212,7 @@ func (h *routeHistory) end(at serviceAtNode, when time.Time) {
 	o := h.openAt(at)
 	o.To = when
 	if h.isLeaving(at) {
-		o.To = earlier(when, h.leaves[at].decided)
+		o.To = times.Min(when, h.leaves[at].decided)
 	}
 	h.all = append(h.all, o)
 	delete(h.open[at.service], at.node)
@@ -255,7 +256,7 @@ func withGaps(all []*control.Held, visit func(control.Held)) {
 		}
 		visit(*o)
 		anyOpen = anyOpen || o.To.IsZero()
-		until = later(o.To, until)
+		until = times.Max(o.To, until)
 		if !anyOpen && (i+1 == len(all) || all[i+1].Service != o.Service) {
 			visit(control.Held{Service: o.Service, From: until})
 		}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"rhid/internal/api/control"
+	"rhid/internal/sys/times"
 )
 
 // lateRecords is how long after a period the records may still change its account, as when a node that was declared
@@ -46,7 +47,7 @@ func (r *Reader) history(now, horizon time.Time) (*History, error) {
 	if err := r.replay(l.take, horizon); err != nil {
 		return nil, err
 	}
-	end := later(now, l.latest.Add(time.Millisecond))
+	end := times.Max(now, l.latest.Add(time.Millisecond))
 	covered := l.close(end, end)
 	isOther := func(service string) bool { return r.query.Service != "" && !r.query.namesService(service) }
 	h := &History{routes: routeHistory{since: r.query.From}}

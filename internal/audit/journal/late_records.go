@@ -4,6 +4,8 @@ import (
 	"slices"
 	"sort"
 	"time"
+
+	"rhid/internal/sys/times"
 )
 
 // Several nodes see the same failure, and one that is short of CPU time records its end late. This file ends a failure
@@ -70,11 +72,11 @@ func (f *foundStates) firstRecovery(failure *sighting) time.Time {
 // endBeforeStall returns until when the node has really seen the failure. If it stood still, and found the failure over
 // when it ran again, then it knows nothing about the time in between.
 func (s *sighting) endBeforeStall() time.Time {
-	stalls := s.by.stalls.overlapping(Period{From: later(s.From, s.To.Add(-stateLag)), To: s.To})
+	stalls := s.by.stalls.overlapping(Period{From: times.Max(s.From, s.To.Add(-stateLag)), To: s.To})
 	if len(stalls) == 0 {
 		return s.To
 	}
-	return later(s.From, stalls[len(stalls)-1].From)
+	return times.Max(s.From, stalls[len(stalls)-1].From)
 }
 
 // trackStall applies the record that a daemon writes when it runs again.

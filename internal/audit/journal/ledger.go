@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"rhid/internal/api/control"
+	"rhid/internal/sys/times"
 	"rhid/services"
 )
 
@@ -189,7 +190,7 @@ func (l *ledger) close(end, knownUntil time.Time) coverage {
 			continue
 		}
 		s := l.service(failure.service)
-		from := later(failure.lastGood, failure.onset)
+		from := times.Max(failure.lastGood, failure.onset)
 		s.failed = append(s.failed, Period{From: from, To: cmp.Or(failure.replaced, end)})
 		s.faults = append(s.faults, cause{at: from, node: failure.node, text: failure.cause})
 	}

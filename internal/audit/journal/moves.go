@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"rhid/internal/sys/times"
 	"rhid/services"
 )
 
@@ -141,7 +142,7 @@ func (l *ledger) faultBehind(move Move, r *Record) (fault cause, found bool) {
 	announced := l.began[serviceAtNode{r.Service, move.From}]
 	for _, successor := range move.To {
 		takeover := l.began[serviceAtNode{r.Service, successor}]
-		near := causesBetween(faults, later(announced, takeover.Add(-causeDelay)), takeover.Add(diagnosisTime))
+		near := causesBetween(faults, times.Max(announced, takeover.Add(-causeDelay)), takeover.Add(diagnosisTime))
 		if i := slices.IndexFunc(near, func(c cause) bool { return c.node == move.From }); i >= 0 && takeover.After(announced) {
 			return near[i], true
 		}

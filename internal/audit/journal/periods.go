@@ -4,6 +4,8 @@ import (
 	"slices"
 	"sort"
 	"time"
+
+	"rhid/internal/sys/times"
 )
 
 // Period is a stretch of time, and what it is due to.
@@ -43,7 +45,7 @@ func unionByCause(list []Period) (joined periods) {
 	slices.SortStableFunc(all, func(a, b Period) int { return a.From.Compare(b.From) })
 	var end time.Time
 	for _, p := range all {
-		p.From = later(p.From, end)
+		p.From = times.Max(p.From, end)
 		if !p.To.After(p.From) {
 			continue
 		}
@@ -88,7 +90,7 @@ func (all periods) within(others periods) periods {
 	parts := periods{}
 	for _, p := range all {
 		for _, other := range others.overlapping(p) {
-			parts = parts.appendPart(p, later(p.From, other.From), earlier(p.To, other.To))
+			parts = parts.appendPart(p, times.Max(p.From, other.From), times.Min(p.To, other.To))
 		}
 	}
 	return parts
@@ -110,18 +112,4 @@ func (all periods) seconds() (sum float64) {
 		sum += p.To.Sub(p.From).Seconds()
 	}
 	return sum
-}
-
-func later(a, b time.Time) time.Time {
-	if a.After(b) {
-		return a
-	}
-	return b
-}
-
-func earlier(a, b time.Time) time.Time {
-	if a.Before(b) {
-		return a
-	}
-	return b
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"rhid/internal/api/control"
+	"rhid/internal/sys/times"
 )
 
 const notConfigured = "not configured"
@@ -88,7 +89,7 @@ func (n *run) end(at time.Time) {
 		return
 	}
 	n.ended = true
-	n.To = later(n.To, at)
+	n.To = times.Max(n.To, at)
 	for _, loss := range n.lost {
 		loss.To = n.To
 	}
@@ -105,7 +106,7 @@ func (n *run) trackState(r *Record, outOfContact []string) {
 		}
 		earliest = last.from
 	}
-	next := finding{from: later(earliest, onset), found: r.What, detail: r.Detail, recorded: r.Time, outOfContact: outOfContact}
+	next := finding{from: times.Max(earliest, onset), found: r.What, detail: r.Detail, recorded: r.Time, outOfContact: outOfContact}
 	if node, named := strings.CutPrefix(r.Subject, r.Service+"@"); named {
 		next.node = node
 	}
@@ -147,7 +148,7 @@ func (l *ledger) closeRuns(knownUntil time.Time) coverage {
 		if n.ended {
 			n.end(time.Time{})
 		} else {
-			n.To = later(n.To, knownUntil)
+			n.To = times.Max(n.To, knownUntil)
 		}
 		all = append(all, n.Period)
 		if len(n.states) > 0 {
