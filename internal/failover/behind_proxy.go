@@ -77,7 +77,7 @@ func (e *Engine) requestServerTests(s *service) {
 // because nothing else would keep the service from failing back to their servers.
 func (e *Engine) storeFailedBackends(s *service) {
 	behind := &s.behindProxy
-	isHealthy := s.attempts.health > services.HealthDown
+	isHealthy := s.health.Counted() > services.HealthDown
 	s.view.TrackSince(&behind.healthyAt, isHealthy)
 	if !isHealthy || (len(behind.restored) > 0 && s.view.Within(behind.healthyAt, timing.ServerRetest)) {
 		return // A health check that is down reports no tests.

@@ -40,7 +40,7 @@ type proxyPresence struct {
 func (s *service) exitedProxy() services.Reason {
 	exit := &s.proxyExit
 	s.view.TrackSince(&exit.returnedAt, s.health.Exit == "" && exit.why != "")
-	wait := timing.Turn + time.Duration(max(0, len(s.earlierNodes())-1))*timing.HoldDownStagger
+	wait := timing.Turn + time.Duration(max(0, len(s.view.EarlierNodes())-1))*timing.HoldDownStagger
 	if s.act.Verdict == services.Announce || !s.view.Within(exit.returnedAt, wait) {
 		exit.why = s.health.Exit
 	}

@@ -28,7 +28,7 @@ func (e *Engine) storeStepDown(s *service) {
 // storeHold stores the term of an `all_down: keep` service, and whether this node announces it.
 func (e *Engine) storeHold(s *service) {
 	hold := Hold{Term: s.term.Number(), Held: s.term.IsActive()}
-	if s.keepsWhenAllDown() && hold != e.holds[s.view.Name] {
+	if s.view.KeepsWhenAllDown() && hold != e.holds[s.view.Name] {
 		e.holds[s.view.Name] = hold
 		e.effects.Holds = e.holds
 	}

@@ -37,7 +37,7 @@ func (e *Engine) configureReadiness(s *service) {
 func (s *service) readinessInput() readiness.Input {
 	return readiness.Input{
 		Announcing:    s.act.Announcing(),
-		ChecksFail:    s.attempts.health == services.HealthDown,
+		ChecksFail:    s.health.Counted() == services.HealthDown,
 		SteppedDownAt: s.attempts.StepDown.At,
 		HostFault:     s.evidence.HostFault(),
 	}

@@ -27,6 +27,9 @@ type Service struct {
 	// counts as up, but would be down if those checks had already failed.
 	Exit string
 
+	counted services.Health // see Count
+	repairs int
+
 	view        *view.Service
 	checks      *Checks
 	composition *checks.Composition
@@ -117,6 +120,20 @@ func (s *Service) Update() Result {
 	r.GroupRecovered = hadFaults && s.GroupFaults == nil
 	return r
 }
+
+// Count takes the health that counts for the election. That is the result of Update, unless a rule delays or overrules it.
+func (s *Service) Count(health services.Health) {
+	if s.counted == services.HealthDown && health > services.HealthDown {
+		s.repairs++
+	}
+	s.counted = health
+}
+
+// Counted returns the health that Count has last taken.
+func (s *Service) Counted() services.Health { return s.counted }
+
+// Repairs returns how often that health has recovered from Down.
+func (s *Service) Repairs() int { return s.repairs }
 
 // failsOnlyByProxy reports whether some health check is down, and each such check only passes on the proxy's own report that its servers
 // are down.
