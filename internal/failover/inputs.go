@@ -104,7 +104,7 @@ func peerInputs(peer *cluster.NodeView, all []*service, query *timing.Clock, may
 		clock := cmp.Or(query, &s.view.Clock)
 		state.Exported = reported.IsExported()
 		state.Witness = route.Witness
-		if peer.Liveness == cluster.Dead && !s.awaitsSilentPeer(peer, clock) {
+		if peer.Liveness == cluster.Dead && !s.contact.AwaitsSilentPeer(peer, clock) {
 			state.Witness = services.Abstains
 		}
 		if mayBeInGap && s.view.DNSOnly() {
@@ -112,7 +112,7 @@ func peerInputs(peer *cluster.NodeView, all []*service, query *timing.Clock, may
 		}
 		state.Converged = clock.Elapsed(route.ExportedSince, s.view.Node.Config().Stop.DrainTime) && !route.Pending
 		state.Overdue = s.export.Timers.Overdue(clock, peer.Name)
-		if s.peerCutOffIsOutdated(peer, &state, clock) {
+		if s.contact.PeerCutOffIsOutdated(peer, &state, clock) {
 			state.Fitness = max(state.Fitness, s.state.Fitness)
 		}
 		states[s.view.Name] = state

@@ -9,7 +9,6 @@ import (
 	"rhid/internal/failover/rank"
 	"rhid/internal/failover/takeover"
 	"rhid/internal/failover/term"
-	"rhid/internal/failover/timing"
 	"rhid/services"
 )
 
@@ -28,18 +27,6 @@ type takeoverState struct {
 // isActive reports whether this node announces as the elected node, and not as a standby that has only a tentative route.
 func (s *service) isActive() bool {
 	return s.act.Verdict == services.Announce && !s.takeover.IsTentativeStandby()
-}
-
-// awaitsSilentPeer decides how long the remaining route of a peer whose heartbeat is lost delays a takeover.
-//
-// While the routers still have that route, the peer is probably only partitioned. The standbys wait for `witness_hold` (10 s). After that
-// they wait only while the peer is known to serve (see unheardPeerStillServes). They do not wait if the route has gone.
-//
-// Without this rule, each short loss of gossip would make a second node active, and could move clients that are served.
-//
-// Scripts: gossip-partition, long-pause.
-func (s *service) awaitsSilentPeer(peer *cluster.NodeView, clock *timing.Clock) bool {
-	return clock.Within(peer.Since, s.view.Node.Config().Cluster.WitnessHold) || s.unheardPeerStillServes(peer)
 }
 
 // advanceTakeover runs after the handover, and chooses the takeover mode. In the mode Tentative, it sets route.Reason and route.Previous,
