@@ -270,3 +270,6 @@ func (e *Engine) checkReady() {
 func recordDaemonEvent(node *view.Node, what, code, detail string) {
 	node.Record(slog.LevelInfo, control.Event{Kind: "daemon", Subject: node.Self(), What: what, Code: code, Detail: detail})
 }
+
+// ServerTest asks a health check to test the servers of a backend. See checks.ServerTester.
+type ServerTest struct{ Check, Backend string }

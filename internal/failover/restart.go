@@ -1,5 +1,7 @@
 package failover
 
+import "slices"
+
 // This file stores what a service must remember across a restart of the daemon. The function newService restores it.
 //
 // Capability: restart.
@@ -32,4 +34,17 @@ func (e *Engine) storeHold(s *service) {
 		e.holds[s.view.Name] = hold
 		e.effects.Holds = e.holds
 	}
+}
+
+// storeFailedBackends stores the backends whose servers fail this node's test.
+func (e *Engine) storeFailedBackends(s *service) {
+	failed, isKnown := s.proxy.UpdateFailedBackends()
+	if !isKnown || slices.Equal(failed, e.failedBackends[s.view.Name]) {
+		return
+	}
+	e.failedBackends[s.view.Name] = failed
+	if failed == nil {
+		delete(e.failedBackends, s.view.Name)
+	}
+	e.effects.FailedBackends = e.failedBackends
 }

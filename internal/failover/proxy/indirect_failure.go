@@ -1,4 +1,4 @@
-package failover
+package proxy
 
 import (
 	"time"
@@ -21,7 +21,7 @@ type indirectFailure struct {
 	stays      bool // This node keeps the service in spite of it.
 }
 
-// staysDespiteIndirectFailure decides whether an announcer keeps the service although a health check is down.
+// StaysDespiteIndirectFailure decides whether an announcer keeps the service although a health check is down.
 //
 // A limit on errors, a passive check and a stall of less than 3 s are indirect signs, so a move for them is an attempt (see mayMoveFor).
 // When the sign has followed the service and no place is left to try, the node counts as healthy, and reports that its clients fail.
@@ -29,7 +29,7 @@ type indirectFailure struct {
 // Without this rule, the service would go round the nodes for ever and page nobody, because a standby has no clients and always passes.
 //
 // Scripts: errors-follow-the-service, every-proxy-stalls.
-func (s *service) staysDespiteIndirectFailure(result health.Result) bool {
+func (s *Monitor) StaysDespiteIndirectFailure(result health.Result) bool {
 	const longestDetail = 200
 	f := &s.indirect
 	if result.IndirectCause == "" {
@@ -39,15 +39,12 @@ func (s *service) staysDespiteIndirectFailure(result health.Result) bool {
 	if f.cause != result.IndirectCause {
 		*f = indirectFailure{
 			cause: result.IndirectCause, detail: prose.Truncate(result.Reason.Evidence, longestDetail), since: s.view.Node.Now,
-			hadService: s.act.Announcing(), stays: true,
+			hadService: s.last.Act.Announcing(), stays: true,
 		}
 	}
-	f.stays = f.stays && s.act.Announcing() && s.evidence.HasFollowedHere(f.cause)
+	f.stays = f.stays && s.last.Act.Announcing() && s.evidence.HasFollowedHere(f.cause)
 	return f.stays
 }
-
-// isWithoutClients reports whether the failure has begun on a standby. It has then moved nothing, and does not count towards flap damping.
-func (f *indirectFailure) isWithoutClients() bool { return f.cause != "" && !f.hadService }
 
 // published returns what the peers need for their record of attempts. It is an outage only where the service stays.
 func (f *indirectFailure) published() []cluster.ProxyFailure {
