@@ -113,7 +113,7 @@ func awaitsSuccessor(s *service) bool {
 // Script: stop-onto-stepped-down.
 func (s *service) givesWayToLastResort() bool {
 	for peer := range s.view.Node.LivePeers {
-		if s.view.Node.Withdrawing && peer.Service(s.view.Name).Fitness == services.Stuck && s.otherProgram.owner == "" {
+		if s.view.Node.Withdrawing && peer.Service(s.view.Name).Fitness == services.Stuck && s.otherProgram.Owner() == "" {
 			return true
 		}
 	}

@@ -1,4 +1,7 @@
-package failover
+// Package otherprogram applies the principle "whoever serves, stays" to a program such as keepalived, which has a VIP as an address on the
+// LAN. The host that has the address is its owner. A host route from any other node would take the owner's clients, and reset their
+// connections.
+package otherprogram
 
 import (
 	"cmp"
@@ -7,35 +10,26 @@ import (
 	"time"
 
 	"rhid/cluster"
+	"rhid/internal/failover/evidence"
 	"rhid/internal/failover/fitness"
+	"rhid/internal/failover/health"
+	"rhid/internal/failover/last"
 	"rhid/internal/failover/timing"
+	"rhid/internal/failover/view"
 	"rhid/internal/lanwatch"
 	"rhid/services"
 )
 
-// This file applies the principle "whoever serves, stays" to a program such as keepalived, which has a VIP as an address on the LAN. The
-// host that has the address is its owner. A host route from any other node would take the owner's clients, and reset their connections.
-//
 // Capability: rejoining.
 
-// LANObserved carries the sign of every VIP that package lanwatch knows something about.
-type LANObserved map[netip.Prefix]lanwatch.Sign
+// Detector has what this node knows and concludes about another program that has the service's VIP.
+type Detector struct {
+	view     *view.Service
+	last     *last.Result
+	health   *health.Service
+	evidence *evidence.Service
+	fitness  *fitness.Service
 
-func (ev LANObserved) apply(e *Engine) {
-	for _, s := range e.local {
-		sign := lanwatch.Unasked
-		for _, vip := range s.view.VIPs() {
-			sign = max(sign, ev[vip])
-		}
-		if sign != s.otherProgram.sign {
-			s.otherProgram.sign = sign
-			e.dirty[s.view.Name] = true
-		}
-	}
-}
-
-// otherProgram is what this node knows and concludes about another program that has the service's VIP.
-type otherProgram struct {
 	sign         lanwatch.Sign // the highest of the VIPs' signs
 	wasSeen      bool          // There has been an owner since this node started.
 	wasHere      bool          // This host has been the owner since then.
@@ -52,32 +46,70 @@ type otherProgram struct {
 	follows bool          // This node takes over from the owner's node after a fault, but does not preempt it.
 }
 
-// updateOtherProgram finds the owner of the service's address, and concludes what this node may do.
-func (s *service) updateOtherProgram() {
-	p := &s.otherProgram
-	hadOwner := p.owner != "" || p.ownerPeer != ""
+// NewDetector returns the state of a node that knows of no owner.
+func NewDetector(v *view.Service, previous *last.Result, h *health.Service, e *evidence.Service, f *fitness.Service) Detector {
+	return Detector{view: v, last: previous, health: h, evidence: e, fitness: f}
+}
+
+// Configure takes a new configuration, for every VIP of which package lanwatch asks again.
+func (s *Detector) Configure() { s.hasStoppedAsking = false }
+
+// Observe takes the signs of all VIPs, and reports whether that of the service has changed.
+func (s *Detector) Observe(signs map[netip.Prefix]lanwatch.Sign) (changed bool) {
+	before := s.sign
+	s.sign = lanwatch.Unasked
+	for _, vip := range s.view.VIPs() {
+		s.sign = max(s.sign, signs[vip])
+	}
+	return s.sign != before
+}
+
+// UpdateAsking returns whether package lanwatch should ask for the VIPs, and whether that has changed since the last call.
+func (s *Detector) UpdateAsking() (asks, changed bool) {
+	changed = s.hasStoppedAsking != s.isReplaced
+	s.hasStoppedAsking = s.isReplaced
+	return !s.isReplaced, changed
+}
+
+// Owner returns the owner that this node has seen itself.
+func (s *Detector) Owner() cluster.Owner { return s.owner }
+
+// OwnerIsElsewhere reports whether another host is the owner.
+func (s *Detector) OwnerIsElsewhere() bool {
+	return s.owner == cluster.OwnerIsOtherHost || s.ownerPeer != ""
+}
+
+// WasHere reports whether this host has been the owner since this node started.
+func (s *Detector) WasHere() bool { return s.wasHere }
+
+// Waits reports whether this node must not announce, because of an owner.
+func (s *Detector) Waits() bool { return s.waits }
+
+// Update finds the owner of the service's address, and concludes what this node may do.
+func (s *Detector) Update() {
+	hadOwner := s.owner != "" || s.ownerPeer != ""
 	hasReleased := s.trackOwnerPeer()
 	s.trackReplacement()
-	p.owner = ""
+	s.owner = ""
 	switch {
-	case p.sign == lanwatch.Here:
-		p.owner = cluster.OwnerIsSender
-	case p.isReplaced || s.view.Within(p.releasedAt, timing.OwnerRelease):
-	case p.sign == lanwatch.Answered, p.sign == lanwatch.Unasked && s.probesReachOwner(hadOwner):
-		p.owner = cluster.OwnerIsOtherHost
+	case s.sign == lanwatch.Here:
+		s.owner = cluster.OwnerIsSender
+	case s.isReplaced || s.view.Within(s.releasedAt, timing.OwnerRelease):
+	case s.sign == lanwatch.Answered, s.sign == lanwatch.Unasked && s.probesReachOwner(hadOwner):
+		s.owner = cluster.OwnerIsOtherHost
 	}
-	p.wasSeen = p.wasSeen || p.owner != "" || p.ownerPeer != ""
-	p.wasHere = p.wasHere || p.owner == cluster.OwnerIsSender
-	if p.follows && hasReleased {
+	s.wasSeen = s.wasSeen || s.owner != "" || s.ownerPeer != ""
+	s.wasHere = s.wasHere || s.owner == cluster.OwnerIsSender
+	if s.follows && hasReleased {
 		s.fitness.StartHoldDown(fitness.OtherProgramEnded)
 	}
-	p.waits, p.follows = s.yieldsToOwner()
+	s.waits, s.follows = s.yieldsToOwner()
 }
 
 // probesReachOwner reports whether the service probes connect to an owner, which may be the host of a candidate that has not reported. That
 // is the only sign of an owner whose VIP is in no subnet of this host. A new owner must be a host without rhid. One that is known already
 // may answer path probes too, because its daemon is starting or has just ended.
-func (s *service) probesReachOwner(isKnown bool) bool {
+func (s *Detector) probesReachOwner(isKnown bool) bool {
 	hasNotReported := func(node string) bool {
 		return node != s.view.Node.Self() && s.view.PeerState(node).Fitness == services.Unknown
 	}
@@ -86,18 +118,17 @@ func (s *service) probesReachOwner(isKnown bool) bool {
 }
 
 // trackOwnerPeer finds the live peer whose host is the owner, and reports whether a live peer has just ceased to be that.
-func (s *service) trackOwnerPeer() (hasReleased bool) {
-	p := &s.otherProgram
-	previous := s.view.Node.Peer(p.ownerPeer)
-	p.ownerPeer = ""
+func (s *Detector) trackOwnerPeer() (hasReleased bool) {
+	previous := s.view.Node.Peer(s.ownerPeer)
+	s.ownerPeer = ""
 	for peer := range s.view.Node.LivePeers {
 		if peer.Service(s.view.Name).Owner == cluster.OwnerIsSender {
-			p.ownerPeer = peer.Name
+			s.ownerPeer = peer.Name
 		}
 	}
-	hasReleased = p.ownerPeer == "" && previous != nil && previous.Liveness == cluster.Alive && previous.Service(s.view.Name).Term > 0
+	hasReleased = s.ownerPeer == "" && previous != nil && previous.Liveness == cluster.Alive && previous.Service(s.view.Name).Term > 0
 	if hasReleased {
-		p.releasedAt = s.view.Now
+		s.releasedAt = s.view.Now
 	}
 	return hasReleased
 }
@@ -106,22 +137,21 @@ func (s *service) trackOwnerPeer() (hasReleased bool) {
 // later failover. The search begins again if the address returns to a node's host, as on the way back to keepalived.
 //
 // An announcer that has seen an owner goes on for a while, because keepalived may be moving the address to a host that runs no rhid.
-func (s *service) trackReplacement() {
-	p := &s.otherProgram
-	s.view.TrackSince(&p.unownedSince, p.wasSeen && s.act.Announcing() && p.sign < lanwatch.Answered)
+func (s *Detector) trackReplacement() {
+	s.view.TrackSince(&s.unownedSince, s.wasSeen && s.last.Act.Announcing() && s.sign < lanwatch.Answered)
 	switch {
-	case p.sign == lanwatch.Here || p.ownerPeer != "":
-		p.isReplaced = false
-	case p.isReplaced:
-	case s.act.Announcing():
-		p.isReplaced = !p.wasSeen || s.view.Elapsed(p.unownedSince, timing.OwnerMove)
+	case s.sign == lanwatch.Here || s.ownerPeer != "":
+		s.isReplaced = false
+	case s.isReplaced:
+	case s.last.Act.Announcing():
+		s.isReplaced = !s.wasSeen || s.view.Elapsed(s.unownedSince, timing.OwnerMove)
 	default:
-		p.isReplaced = s.peerAnnouncesBesideOwner()
+		s.isReplaced = s.peerAnnouncesBesideOwner()
 	}
 }
 
 // peerAnnouncesBesideOwner reports whether a live peer whose host is not the owner announces. The owner then has no routed clients to lose.
-func (s *service) peerAnnouncesBesideOwner() bool {
+func (s *Detector) peerAnnouncesBesideOwner() bool {
 	for peer := range s.view.Node.LivePeers {
 		if state := peer.Service(s.view.Name); state.Announcing && state.Owner != cluster.OwnerIsSender {
 			return true
@@ -139,16 +169,15 @@ func (s *service) peerAnnouncesBesideOwner() bool {
 // Without this rule, a standby that goes live first would take the VIP from keepalived's master, and reset every connection.
 //
 // Scripts: keepalived-keeps-vip, keepalived-beside-rhid.
-func (s *service) yieldsToOwner() (waits, follows bool) {
-	p := &s.otherProgram
-	isFree := p.isReplaced || p.owner == cluster.OwnerIsSender || s.act.Announcing()
+func (s *Detector) yieldsToOwner() (waits, follows bool) {
+	isFree := s.isReplaced || s.owner == cluster.OwnerIsSender || s.last.Act.Announcing()
 	if isFree || s.peerAnnouncesBesideOwner() || s.evidence.HasLostPort() {
 		return false, false
 	}
-	if p.ownerPeer == "" {
-		return p.owner != "" || (p.sign == lanwatch.Asking && !s.view.Within(p.releasedAt, timing.OwnerRelease)), false
+	if s.ownerPeer == "" {
+		return s.owner != "" || (s.sign == lanwatch.Asking && !s.view.Within(s.releasedAt, timing.OwnerRelease)), false
 	}
-	state := s.view.PeerState(p.ownerPeer)
+	state := s.view.PeerState(s.ownerPeer)
 	isHealthy := state.Fitness == services.Ready || state.Code == services.CodeFailback
 	lacksOnlyRoute := []services.Code{
 		services.CodeStopping, services.CodeSettling, services.CodeNoRouter, services.CodeNotExported, services.CodeNotTaken,
@@ -160,19 +189,18 @@ func (s *service) yieldsToOwner() (waits, follows bool) {
 	case !isHealthy || state.Penalty > s.health.Penalty:
 		return false, false
 	default:
-		return !state.Announcing, state.Announcing && !slices.Contains(s.view.EarlierNodes(), p.ownerPeer)
+		return !state.Announcing, state.Announcing && !slices.Contains(s.view.EarlierNodes(), s.ownerPeer)
 	}
 }
 
-// describeOtherProgram adds the conclusions to this node's state. A node that waits already has the fitness of one that listens.
-func (s *service) describeOtherProgram(state *services.State) {
-	p := &s.otherProgram
-	where := cmp.Or(p.ownerPeer, "another host")
+// Describe adds the conclusions to this node's state. A node that waits already has the fitness of one that listens.
+func (s *Detector) Describe(state *services.State) {
+	where := cmp.Or(s.ownerPeer, "another host")
 	switch {
-	case p.follows:
+	case s.follows:
 		state.Impair(services.Reason{Code: services.CodeFailback, Evidence: "fail-back waits while another program has the VIP on " + where})
-	case !p.waits || state.Code != services.CodeSettling:
-	case p.owner == "" && p.ownerPeer == "":
+	case !s.waits || state.Code != services.CodeSettling:
+	case s.owner == "" && s.ownerPeer == "":
 		state.Reason = services.Reason{Code: services.CodeSettling, Evidence: "it first asks whether another host has the VIP on the LAN"}
 	default:
 		state.Reason = services.Reason{Code: services.CodeSettling, Evidence: "it waits while another program has the VIP on " + where}
@@ -180,25 +208,13 @@ func (s *service) describeOtherProgram(state *services.State) {
 	}
 }
 
-// isLeftToOtherProgram reports whether no node announces the service, and its clients go to an owner that is not known to fail them.
-func (s *service) isLeftToOtherProgram() bool {
+// IsLeftToOwner reports whether no node announces the service, and its clients go to an owner that is not known to fail them.
+func (s *Detector) IsLeftToOwner() bool {
 	// A peer that refuses this node answers no path probe either, so the service probes cannot tell it from a host without rhid.
-	mayBePeer := s.otherProgram.sign == lanwatch.Unasked && s.view.Node.Clustered() && s.view.Node.Cluster.Refusal() != ""
-	hasOwner := s.otherProgram.owner != "" && !mayBePeer
+	mayBePeer := s.sign == lanwatch.Unasked && s.view.Node.Clustered() && s.view.Node.Cluster.Refusal() != ""
+	hasOwner := s.owner != "" && !mayBePeer
 	for peer := range s.view.Node.LivePeers {
 		hasOwner = hasOwner || peer.Service(s.view.Name).Owner != ""
 	}
 	return hasOwner && len(s.view.Exporters()) == 0 && (s.view.Remote || !s.evidence.HasLostPort())
-}
-
-// updateLANRequests tells package lanwatch whether to ask the LAN for the service's VIPs.
-func (e *Engine) updateLANRequests(s *service) {
-	p := &s.otherProgram
-	if p.hasStoppedAsking == p.isReplaced {
-		return
-	}
-	p.hasStoppedAsking = p.isReplaced
-	for _, vip := range s.view.VIPs() {
-		addAll(&e.effects.AskLAN, map[netip.Prefix]bool{vip: !p.isReplaced})
-	}
 }
