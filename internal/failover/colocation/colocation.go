@@ -1,20 +1,30 @@
-package failover
+// Package colocation keeps a fault of one service from moving the other members of its colocated group unnecessarily. The members of such
+// a group must run in the same site.
+package colocation
 
 import (
 	"slices"
 	"time"
 
+	"rhid/internal/failover/export"
+	"rhid/internal/failover/fitness"
+	"rhid/internal/failover/health"
+	"rhid/internal/failover/last"
 	"rhid/internal/failover/timing"
+	"rhid/internal/failover/view"
 	"rhid/services"
 )
 
-// The services of a colocated group, its members, must run in the same site. This file keeps a fault of one member from moving the other
-// members unnecessarily.
-//
 // Capability: fitness.
 
-// colocation holds the facts about one service of a colocated group, which is a set of services that must run in the same site.
-type colocation struct {
+// Member holds the facts about one service of a colocated group, which is a set of services that must run in the same site.
+type Member struct {
+	view    *view.Service
+	last    *last.Result
+	health  *health.Service
+	export  *export.Service
+	fitness *fitness.Service
+
 	exportFailed     bool      // this node's last attempt to advertise the service has failed
 	downEverywhere   bool      // the service was down on every node at the last evaluation
 	downEverywhereAt time.Time // when the service was last down on every node
@@ -28,15 +38,20 @@ type colocation struct {
 	groupCheckFailsSince time.Time // since when the group's failing health check has lowered the fitness; otherwise zero
 }
 
-// forgetFaults discards the faults that have ended, so that the service's colocated group follows an operator's command at once.
-func (c *colocation) forgetFaults() {
-	c.downEverywhere = false
-	c.downEverywhereAt = time.Time{}
-	c.faulty = false
-	c.recoveredAt = time.Time{}
+// NewMember returns the state of a service that has had no fault. It has no effect on a service outside a colocated group.
+func NewMember(v *view.Service, previous *last.Result, h *health.Service, x *export.Service, f *fitness.Service) Member {
+	return Member{view: v, last: previous, health: h, export: x, fitness: f}
 }
 
-// describeMember decides when the healthy services of a colocated group follow a service that has failed, and when they return.
+// ForgetFaults discards the faults that have ended, so that the service's colocated group follows an operator's command at once.
+func (s *Member) ForgetFaults() {
+	s.downEverywhere = false
+	s.downEverywhereAt = time.Time{}
+	s.faulty = false
+	s.recoveredAt = time.Time{}
+}
+
+// Describe decides when the healthy services of a colocated group follow a service that has failed, and when they return.
 //
 // The services of a colocated group, its members, run in the same site. When one member fails at its active node, the healthy members
 // follow that member FaultSpread (5 s) later. The healthy members do not follow to a site in which some member is under flap damping, or
@@ -48,8 +63,8 @@ func (c *colocation) forgetFaults() {
 // members again and again.
 //
 // Scripts: group-member-fails-everywhere, group-member-keeps-failing, group-moves-once, group-check-flaps.
-func (s *service) describeMember(state *services.State, exportOverdue bool) {
-	if s.plan.Placement == nil {
+func (s *Member) Describe(state *services.State, exportOverdue bool) {
+	if s.last.Plan.Placement == nil {
 		return
 	}
 	if s.awaitsSitePeerCheck(state) {
@@ -60,19 +75,18 @@ func (s *service) describeMember(state *services.State, exportOverdue bool) {
 }
 
 // trackMemberFaults records when this node's faults begin and end, and sets state.JustFailed and state.Recovering.
-func (s *service) trackMemberFaults(state *services.State) {
-	c := &s.colocation
-	c.wasFit = c.wasFit || state.Fitness >= services.Trial
-	faulty := c.wasFit && hasFault(state)
-	if faulty && !c.faulty && s.act.Verdict == services.Announce {
-		c.failedAt = s.view.Now
+func (s *Member) trackMemberFaults(state *services.State) {
+	s.wasFit = s.wasFit || state.Fitness >= services.Trial
+	faulty := s.wasFit && hasFault(state)
+	if faulty && !s.faulty && s.last.Act.Verdict == services.Announce {
+		s.failedAt = s.view.Now
 	}
-	if c.faulty && !faulty {
-		c.recoveredAt = s.view.Now
+	if s.faulty && !faulty {
+		s.recoveredAt = s.view.Now
 	}
-	c.faulty = faulty
-	state.JustFailed = s.view.Within(c.failedAt, timing.FaultSpread)
-	failedRecently := s.view.Within(c.recoveredAt, s.view.Model.Rules.Delay) || state.Code == services.CodeDamped
+	s.faulty = faulty
+	state.JustFailed = s.view.Within(s.failedAt, timing.FaultSpread)
+	failedRecently := s.view.Within(s.recoveredAt, s.view.Model.Rules.Delay) || state.Code == services.CodeDamped
 	state.Recovering = failedRecently && !faulty
 }
 
@@ -86,10 +100,10 @@ func hasFault(state *services.State) bool {
 
 // awaitsSitePeerCheck reports whether this active node stays Ready for a moment although its group's check fails. Otherwise a site peer
 // would take over, although the site peer's check may be about to find the same fault.
-func (s *service) awaitsSitePeerCheck(state *services.State) bool {
-	since := &s.colocation.groupCheckFailsSince
+func (s *Member) awaitsSitePeerCheck(state *services.State) bool {
+	since := &s.groupCheckFailsSince
 	s.view.TrackSince(since, state.Fitness == services.Trial && state.Code == services.CodeGroupCheck)
-	activeAndReady := s.act.Verdict == services.Announce && s.state.Fitness == services.Ready
+	activeAndReady := s.last.Act.Verdict == services.Announce && s.last.State.Fitness == services.Ready
 	if !activeAndReady || !s.view.Within(*since, timing.SitePeerCheck) {
 		return false
 	}
@@ -103,23 +117,23 @@ func (s *service) awaitsSitePeerCheck(state *services.State) bool {
 	return false
 }
 
-func (s *service) groupIsElsewhere() bool {
-	placement := s.plan.Placement
+func (s *Member) groupIsElsewhere() bool {
+	placement := s.last.Plan.Placement
 	return placement != nil && placement.Site != "" && placement.Site != s.view.Node.Model.Self.Site
 }
 
-// groupHasLeft reports whether the colocated group of this standby's service is active in another site, and this site cannot serve one of
+// GroupHasLeft reports whether the colocated group of this standby's service is active in another site, and this site cannot serve one of
 // the group's services. The standby then has at most the fitness Trial, and starts a hold-down when the failed service recovers. The
 // group's healthy services therefore cannot bring the group back before the fail-back is due.
-func (s *service) groupHasLeft(memberDown map[string]bool) bool {
-	incomplete := s.plan.Placement != nil && memberDown[s.plan.Placement.Group]
-	return incomplete && s.act.Verdict != services.Announce && (s.groupIsElsewhere() || s.preferredPeerSawGroupLeave())
+func (s *Member) GroupHasLeft(memberDown map[string]bool) bool {
+	incomplete := s.last.Plan.Placement != nil && memberDown[s.last.Plan.Placement.Group]
+	return incomplete && s.last.Act.Verdict != services.Announce && (s.groupIsElsewhere() || s.preferredPeerSawGroupLeave())
 }
 
 // preferredPeerSawGroupLeave reports whether a peer of this site that is earlier in the takeover order has already lowered its fitness
 // because the service's colocated group has left the site. This node learns where the group is one election later, and would meanwhile look
 // fitter than that peer. Only earlier peers count, so that two nodes cannot keep each other's fitness low.
-func (s *service) preferredPeerSawGroupLeave() bool {
+func (s *Member) preferredPeerSawGroupLeave() bool {
 	node := s.view.Node
 	preferred := s.view.EarlierNodes()
 	for peer := range node.LivePeers {
@@ -134,32 +148,18 @@ func (s *service) preferredPeerSawGroupLeave() bool {
 // isUnproven reports whether this node may serve this service, but must not attract the service's colocated group to this site. That is so
 // in two cases. Either this node has failed to advertise the service. Or the service has just recovered here from a fault that affected all
 // sites, and may recover in the group's present site in a moment.
-func (s *service) isUnproven(overdue bool) bool {
-	c := &s.colocation
-	c.exportFailed = overdue || (c.exportFailed && !s.export.Accepted())
-	down := s.plan.Everywhere && !s.fitness.HasNeverFailed()
-	if down || c.downEverywhere {
-		c.downEverywhereAt = s.view.Now
+func (s *Member) isUnproven(overdue bool) bool {
+	s.exportFailed = overdue || (s.exportFailed && !s.export.Accepted())
+	down := s.last.Plan.Everywhere && !s.fitness.HasNeverFailed()
+	if down || s.downEverywhere {
+		s.downEverywhereAt = s.view.Now
 	}
-	c.downEverywhere = down
-	return c.exportFailed || (s.groupIsElsewhere() && s.view.Within(c.downEverywhereAt, s.view.Model.Rules.Delay))
+	s.downEverywhere = down
+	return s.exportFailed || (s.groupIsElsewhere() && s.view.Within(s.downEverywhereAt, s.view.Model.Rules.Delay))
 }
 
-// groupsWithMemberDown returns the colocated groups that have a service which no node of this site can serve.
-func groupsWithMemberDown(all []*service) (groups map[string]bool) {
-	for _, s := range all {
-		if s.plan.Placement != nil && s.isDownInSite() {
-			if groups == nil {
-				groups = map[string]bool{}
-			}
-			groups[s.plan.Placement.Group] = true
-		}
-	}
-	return groups
-}
-
-// isDownInSite reports whether neither this node nor a live peer in its site can serve.
-func (s *service) isDownInSite() bool {
+// IsDownInSite reports whether neither this node nor a live peer in its site can serve.
+func (s *Member) IsDownInSite() bool {
 	if s.health.Counted() != services.HealthDown {
 		return false
 	}
