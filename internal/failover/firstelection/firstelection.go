@@ -1,4 +1,12 @@
-package failover
+// Package firstelection makes a node wait for the nodes that come earlier in the takeover order, when a reload makes it a candidate for a
+// service.
+//
+// After a cold start, the election waits for the earlier nodes that are starting too. A reload reaches the nodes one by one, so a reload
+// needs the same wait. Otherwise a new service would start at the first node that is reloaded, and then move to its main node.
+//
+// A waiting node reports no fitness, as if its health checks had no result yet. No election chooses such a node, in any release, so no
+// export timer runs and no active node begins a handover to it.
+package firstelection
 
 import (
 	"cmp"
@@ -7,57 +15,32 @@ import (
 	"time"
 
 	"rhid/internal/failover/timing"
+	"rhid/internal/failover/view"
 	"rhid/services"
 )
 
-// When a reload makes this node a candidate for a service, the node first waits for the nodes that come earlier in the takeover order. This
-// file has that wait.
-//
-// After a cold start, the election waits for the earlier nodes that are starting too. A reload reaches the nodes one by one, so a reload
-// needs the same wait. Otherwise a new service would start at the first node that is reloaded, and then move to its main node.
-//
-// A waiting node reports no fitness, as if its health checks had no result yet. No election chooses such a node, in any release, so no
-// export timer runs and no active node begins a handover to it.
+// Wait is this node's wait for the earlier nodes of a takeover order.
+type Wait struct {
+	view *view.Service
 
-// firstElection is this node's wait for the earlier nodes of a takeover order. It is the zero value once the wait is over.
-type firstElection struct {
-	since    time.Time // when a reload gave the service to the first of the nodes that wait
+	since    time.Time // when a reload gave the service to the first of the nodes that wait; zero once the wait is over
 	awaited  string    // the earlier node that had not reported its health at the last election
 	restored bool      // A VIP was announced under an earlier configuration, so it probably has clients.
 }
 
-// vipOwners returns the name of the service that has each VIP.
-func vipOwners(all map[string]*service) map[netip.Prefix]string {
-	owners := map[netip.Prefix]string{}
-	for name, s := range all {
-		for _, vip := range s.view.VIPs() {
-			owners[vip] = name
-		}
-	}
-	return owners
-}
+// NewWait returns a wait that has not begun.
+func NewWait(v *view.Service) Wait { return Wait{view: v} }
 
-// rememberAnnouncedVIPs notes the VIPs that some node has announced, before a reload may remove their services.
-func (e *Engine) rememberAnnouncedVIPs() {
-	for _, s := range e.services {
-		if !s.evidence.WasExported() && s.highestTerm() == 0 {
-			continue
-		}
-		for _, vip := range s.view.VIPs() {
-			e.announcedVIPs[vip] = true
-		}
-	}
-}
-
-// beginFirstElection starts this node's wait for the earlier nodes of a new service's takeover order. The argument oldOwners maps each VIP
+// Begin starts this node's wait for the earlier nodes of a new service's takeover order. The argument oldOwners maps each VIP
 // to its service before the reload. A renamed service does not wait: such a service has clients already, and this node cannot see whether
 // the other nodes still serve them under the old name.
-func (s *service) beginFirstElection(oldOwners map[netip.Prefix]string, announced map[netip.Prefix]bool) {
+func (s *Wait) Begin(oldOwners map[netip.Prefix]string, announced map[netip.Prefix]bool) {
 	hadOtherName := func(vip netip.Prefix) bool { return cmp.Or(oldOwners[vip], s.view.Name) != s.view.Name }
 	if !s.view.Node.Clustered() || s.view.DNSOnly() || slices.ContainsFunc(s.view.VIPs(), hadOtherName) {
 		return
 	}
-	s.firstElection = firstElection{
+	*s = Wait{
+		view:     s.view,
 		since:    s.firstWaitBegan(),
 		restored: slices.ContainsFunc(s.view.VIPs(), func(vip netip.Prefix) bool { return announced[vip] }),
 	}
@@ -65,7 +48,7 @@ func (s *service) beginFirstElection(oldOwners map[netip.Prefix]string, announce
 
 // firstWaitBegan returns when the first of the waiting peers was reloaded, or the present time if no peer waits. All nodes count from that
 // time, so that their waits end together, and the earliest node of the takeover order starts the service.
-func (s *service) firstWaitBegan() time.Time {
+func (s *Wait) firstWaitBegan() time.Time {
 	node := s.view.Node
 	began := node.Now
 	for peer := range node.LivePeers {
@@ -77,24 +60,23 @@ func (s *service) firstWaitBegan() time.Time {
 	return began
 }
 
-// withholdFitness keeps this node out of a new service's election while it waits for the earlier nodes of the takeover order. A failure is
+// WithholdFitness keeps this node out of a new service's election while it waits for the earlier nodes of the takeover order. A failure is
 // reported at once.
-func (s *service) withholdFitness(state *services.State) {
-	if s.firstElection.since.IsZero() || state.Fitness <= services.Out {
+func (s *Wait) WithholdFitness(state *services.State) {
+	if s.since.IsZero() || state.Fitness <= services.Out {
 		return
 	}
-	why := "waiting for " + cmp.Or(s.firstElection.awaited, "the earlier nodes") + " to be reloaded and to check the service"
+	why := "waiting for " + cmp.Or(s.awaited, "the earlier nodes") + " to be reloaded and to check the service"
 	*state = services.State{Fitness: services.Unknown, Reason: services.Reason{Code: services.CodeSettling, Evidence: why}}
 }
 
-// advanceFirstElection runs after an election, and ends this node's wait for the earlier nodes of a new service's takeover order when there
+// Advance runs after an election, and ends this node's wait for the earlier nodes of a new service's takeover order when there
 // is no reason to wait any more. An earlier node may never be reloaded, so the wait has a limit, which no later reload extends.
-func (s *service) advanceFirstElection(d *services.Decision) {
-	wait := &s.firstElection
-	if wait.since.IsZero() {
+func (s *Wait) Advance(d *services.Decision, own *services.State, highestTerm uint64) {
+	if s.since.IsZero() {
 		return
 	}
-	if d.Verdict == services.Undecided && s.state.Code == services.CodeSettling {
+	if d.Verdict == services.Undecided && own.Code == services.CodeSettling {
 		// Decide to withdraw, although there is no route yet. If this service stayed undecided during the wait, package announce would not remove
 		// the routes of the services that the reload has deleted.
 		d.Verdict = services.Withdraw
@@ -102,7 +84,7 @@ func (s *service) advanceFirstElection(d *services.Decision) {
 	unreported := s.unreportedEarlierNodes(d)
 	isServed := s.hasActiveNode(d)
 	limit := timing.ReloadWait
-	if wait.restored && !isServed {
+	if s.restored && !isServed {
 		limit = timing.RestoreWait
 	}
 	for i := range unreported {
@@ -110,20 +92,20 @@ func (s *service) advanceFirstElection(d *services.Decision) {
 			limit += timing.ReloadStagger
 		}
 	}
-	needsTakeover := s.highestTerm() > 0 && !isServed // The clients have just lost their node, and cannot wait.
+	needsTakeover := highestTerm > 0 && !isServed // The clients have just lost their node, and cannot wait.
 	switch {
-	case len(unreported) == 0, needsTakeover, !s.view.Within(wait.since, limit):
-		*wait = firstElection{}
+	case len(unreported) == 0, needsTakeover, !s.view.Within(s.since, limit):
+		*s = NewWait(s.view)
 		s.view.Recheck()
-	case wait.awaited != unreported[0].Node:
-		wait.awaited = unreported[0].Node
+	case s.awaited != unreported[0].Node:
+		s.awaited = unreported[0].Node
 		s.view.Recheck()
 	}
 }
 
 // unreportedEarlierNodes returns the running nodes that would win against this node, and have not reported their health. It returns no
 // nodes if this node would not be elected anyway, because enough earlier nodes have reported.
-func (s *service) unreportedEarlierNodes(d *services.Decision) (unreported []services.Candidate) {
+func (s *Wait) unreportedEarlierNodes(d *services.Decision) (unreported []services.Candidate) {
 	self := d.Candidate(s.view.Node.Self())
 	comesFirst := s.winsWhenHealthy(self)
 	placesTaken := 0
@@ -145,7 +127,7 @@ func (s *service) unreportedEarlierNodes(d *services.Decision) (unreported []ser
 
 // winsWhenHealthy returns a function that reports whether a healthy candidate would be elected before this node, the argument `self`. In a
 // colocated group, the order of the group's sites takes precedence over the takeover order.
-func (s *service) winsWhenHealthy(self services.Candidate) func(*services.Candidate) bool {
+func (s *Wait) winsWhenHealthy(self services.Candidate) func(*services.Candidate) bool {
 	var groupSites []string
 	if group := s.view.Node.Model.Deciding(map[string]bool{s.view.Name: true})[0].Colocation(); group != nil {
 		groupSites = group.Sites
@@ -163,7 +145,7 @@ func (s *service) winsWhenHealthy(self services.Candidate) func(*services.Candid
 }
 
 // hasActiveNode reports whether some node announces the service, and can keep it.
-func (s *service) hasActiveNode(d *services.Decision) bool {
+func (s *Wait) hasActiveNode(d *services.Decision) bool {
 	keepsService := func(c services.Candidate) bool {
 		return c.Holds && !c.IsDrained() && s.view.PeerState(c.Node).Fitness >= services.Trial
 	}
