@@ -12,6 +12,7 @@ import (
 	"rhid/internal/clientwatch"
 	"rhid/internal/config/model"
 	"rhid/internal/dns/policy"
+	"rhid/internal/failover/brake"
 	"rhid/internal/failover/dns"
 	"rhid/internal/failover/drill"
 	"rhid/internal/failover/export"
@@ -71,7 +72,7 @@ type Engine struct {
 	forwarding    *retention.Forwarding
 	dns           *dns.Steering
 	drills        *drill.Runner
-	brake         brake
+	brake         brake.Limiter
 	routedAnswers routedAnswers
 	shutdown      shutdown
 	watchFault    control.Condition // why the clients cannot be watched

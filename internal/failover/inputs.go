@@ -20,7 +20,7 @@ func (e *Engine) inputs(electing []services.Service, query *timing.Clock) servic
 	node := &e.node
 	clock := cmp.Or(query, &e.node.Clock)
 	in := services.Inputs{
-		Self: node.Self(), Nodes: node.Model.Nodes, Services: electing, Intents: node.Overrides, Budget: e.brake.budget(node, clock),
+		Self: node.Self(), Nodes: node.Model.Nodes, Services: electing, Intents: node.Overrides, Budget: e.brake.Budget(node, clock),
 		Quorum: node.Config().Cluster.Partition == "quorum", Certainty: services.Single,
 	}
 	all := make([]*service, len(electing))

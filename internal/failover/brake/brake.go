@@ -1,4 +1,5 @@
-package failover
+// Package brake applies `max_withdrawals`, which limits how many services a node withdraws for a fault that all nodes share.
+package brake
 
 import (
 	"slices"
@@ -8,23 +9,21 @@ import (
 	"rhid/internal/failover/view"
 )
 
-// This file applies `max_withdrawals`, which limits how many services a node withdraws for a fault that all nodes share.
-//
 // Capability: fitness.
 
-// brake counts the services that this node has recently withdrawn for a fault that all nodes share, such as a failed database.
-type brake struct {
+// Limiter counts the services that this node has recently withdrawn for a fault that all nodes share, such as a failed database.
+type Limiter struct {
 	withdrawals []time.Time // the times of the withdrawals that count towards the limit
 }
 
-func (b *brake) record(node *view.Node) {
+func (b *Limiter) Record(node *view.Node) {
 	expired := func(at time.Time) bool { return node.Elapsed(at, timing.WithdrawalWindow) }
-	if brakeLimit(node) > 0 {
+	if limit(node) > 0 {
 		b.withdrawals = slices.DeleteFunc(append(b.withdrawals, node.Now), expired)
 	}
 }
 
-// budget decides how many more services this node may withdraw for a fault that all nodes share.
+// Budget decides how many more services this node may withdraw for a fault that all nodes share.
 //
 // The node withdraws at most `max_withdrawals` such services within WithdrawalWindow (1 min), and keeps the routes of the other services.
 // The result is -1 if there is no limit.
@@ -33,8 +32,8 @@ func (b *brake) record(node *view.Node) {
 // services may still work.
 //
 // Script: max-withdrawals.
-func (b *brake) budget(node *view.Node, clock *timing.Clock) int {
-	left := brakeLimit(node)
+func (b *Limiter) Budget(node *view.Node, clock *timing.Clock) int {
+	left := limit(node)
 	if left == 0 {
 		return -1
 	}
@@ -46,7 +45,7 @@ func (b *brake) budget(node *view.Node, clock *timing.Clock) int {
 	return max(0, left)
 }
 
-func brakeLimit(node *view.Node) int {
+func limit(node *view.Node) int {
 	if !node.Clustered() {
 		return 0
 	}
