@@ -72,8 +72,8 @@ func (s *service) ownState() services.State {
 	state.Tentative = s.isTentative()
 	state.Takeover = s.takeover.Level
 	state.TookOverFrom = s.takeover.From
-	state.FailedPartly = s.attempts.SteppedDown() && s.attempts.Attempt.Served > 0
-	state.TakesBackFrom = s.attempts.undo.From
+	state.FailedPartly = s.serving.FailedPartly()
+	state.TakesBackFrom = s.undo.From
 	return state
 }
 

@@ -15,11 +15,11 @@ import "slices"
 //
 // Scripts: step-down-survives-restart, restart-keeps-outage-alarm.
 func (e *Engine) storeStepDown(s *service) {
-	current := s.attempts.StepDown
+	current := s.serving.StepDown()
 	if current == e.stepDowns[s.view.Name] {
 		return
 	}
-	if s.attempts.SteppedDown() {
+	if s.serving.SteppedDown() {
 		e.stepDowns[s.view.Name] = current
 	} else {
 		delete(e.stepDowns, s.view.Name)

@@ -148,3 +148,33 @@ func (s *service) tentativeRank(silent string) rank.Reason {
 
 // isTentative reports whether this node's route is tentative, or was tentative and has not been selected by the routers since.
 func (t *takeoverState) isTentative() bool { return t.Mode == takeover.Tentative || t.Unselected }
+
+// isTentative decides whether this node tells its peers that its route does not replace an active node yet.
+//
+// A route is reported as tentative in three cases. First, it is a backup route at a better rank than the worst, and this node's probes do
+// not come back to this node yet. Second, this node is taking over from a silent node, and probes have not yet shown whether the silent
+// node still serves. Third, the routers still select the silent node's route.
+//
+// Without this rule, an active node that returns would give way to a backup route that no router has selected, and
+// its clients would move for nothing.
+//
+// Script: backup-replaces-nobody.
+func (s *service) isTentative() bool {
+	if s.handover.State.IsBackup() && s.act.Rank < s.view.WorstRank() {
+		return !s.evidence.DrawsTraffic()
+	}
+	return s.takeover.isTentative()
+}
+
+// mustWinTie decides whether a tentative BGP route must beat another route of the worst rank.
+//
+// With `all_down: keep` or `max_withdrawals`, an unheard peer may have failed and still keep its route at the worst rank. A standby's
+// tentative route has that rank too, so the tentative route gets a slightly better MED, if the metric's step leaves room for such a MED.
+//
+// Without this rule, the routers could keep sending the clients to the failed node.
+//
+// Script: kept-route-in-partition.
+func (s *service) mustWinTie(reason rank.Reason) bool {
+	failedPeerMayKeepRoute := s.view.KeepsWhenAllDown() || s.view.Node.Config().Cluster.MaxWithdrawals != 0
+	return reason == rank.Tentative && failedPeerMayKeepRoute && s.view.Model.Conf.Metric.Step > 1
+}

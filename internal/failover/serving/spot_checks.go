@@ -1,4 +1,4 @@
-package failover
+package serving
 
 import (
 	"cmp"
@@ -40,24 +40,8 @@ type probeReport struct {
 	spotChecks []cluster.SpotCheck
 }
 
-// ListenersFound carries the TCP ports at which this host listens, for each VIP of the services that list no port.
-type ListenersFound map[netip.Prefix][]spotcheck.Listener
-
-func (ev ListenersFound) apply(e *Engine) {
-	for vip, listeners := range ev {
-		s := e.byVIP[vip]
-		if s == nil {
-			continue
-		}
-		if unlisted := s.spotChecks.unlisted[vip]; unlisted != nil && !slices.Equal(unlisted.Listeners, listeners) {
-			unlisted.Listeners = listeners
-			e.markVIP(vip)
-		}
-	}
-}
-
 // configureSpotChecks applies a new configuration.
-func (s *service) configureSpotChecks() {
+func (s *Judge) configureSpotChecks() {
 	old := s.spotChecks.unlisted
 	s.spotChecks.unlisted = nil
 	if conf := s.view.Model.Conf; conf.LacksPorts() {
@@ -72,8 +56,8 @@ func (s *service) configureSpotChecks() {
 	}
 }
 
-// updateSpotChecks finds the ports that no service probe tests, and updates what the clients' traffic shows about those ports.
-func (s *service) updateSpotChecks() {
+// UpdateSpotChecks finds the ports that no service probe tests, and updates what the clients' traffic shows about those ports.
+func (s *Judge) UpdateSpotChecks() {
 	var gaps []spotcheck.Gap
 	var buffer [4]probeReport
 	for own := range s.evidence.OwnPaths {
@@ -86,7 +70,7 @@ func (s *service) updateSpotChecks() {
 		}
 		s.spotChecks.TrackProbes(own.VIP, sumUpProbes(reports), s.view.Now)
 		s.trackUnlistedPorts(own.VIP, reports)
-		if s.act.Announcing() {
+		if s.last.Act.Announcing() {
 			gaps = s.appendGaps(gaps, own.VIP, reports)
 		}
 	}
@@ -102,7 +86,7 @@ func (s *service) updateSpotChecks() {
 }
 
 // trackUnlistedPorts notes the ports of a VIP at which any node serves clients, if the service lists no port.
-func (s *service) trackUnlistedPorts(vip netip.Prefix, reports []probeReport) {
+func (s *Judge) trackUnlistedPorts(vip netip.Prefix, reports []probeReport) {
 	unlisted := s.spotChecks.unlisted[vip]
 	if unlisted == nil {
 		return
@@ -124,7 +108,7 @@ func (s *service) trackUnlistedPorts(vip netip.Prefix, reports []probeReport) {
 // Without this rule, the last node of a site would keep its route while it drops every client, although another site serves the VIP.
 //
 // Scripts: last-node-of-site-fails, move-to-unprobed-node-is-undone, port-fails-at-both-last-nodes.
-func (s *service) unprobedFault() (check cluster.SpotCheck, found bool) {
+func (s *Judge) unprobedFault() (check cluster.SpotCheck, found bool) {
 	if !s.view.Elapsed(s.spotChecks.lockedOutSince, s.view.Node.Config().Cluster.LossTime) {
 		return check, false
 	}
@@ -166,7 +150,7 @@ func hasLostProbes(reports []probeReport, port clientwatch.Port) bool {
 
 // appendGaps appends the ports of a VIP at which no peer's service probe connects to this node. The first report is this node's. While a
 // health check finds the server full, no probe counts: the kernel completes the probe's handshake, but no process accepts the connection.
-func (s *service) appendGaps(gaps []spotcheck.Gap, vip netip.Prefix, reports []probeReport) []spotcheck.Gap {
+func (s *Judge) appendGaps(gaps []spotcheck.Gap, vip netip.Prefix, reports []probeReport) []spotcheck.Gap {
 	ports := s.listedPorts()
 	isFull := s.health.IsFull()
 	if len(ports) == 0 && (isFull || hasLostProbes(reports, clientwatch.Port{})) {
@@ -193,7 +177,7 @@ func (s *service) appendGaps(gaps []spotcheck.Gap, vip netip.Prefix, reports []p
 			ProbesLost: hasLostProbes(reports, port),
 			OthersPass: slices.ContainsFunc(ports, isProbed),
 			Watched:    s.watchedVerdict(target),
-			HasFailed:  s.attempts.SteppedDown() && slices.Contains(s.attempts.FailedPorts, cluster.ServicePort{VIP: vip, Port: port.Number}),
+			HasFailed:  s.search.SteppedDown() && slices.Contains(s.search.FailedPorts, cluster.ServicePort{VIP: vip, Port: port.Number}),
 			Full:       isFull && !port.UDP,
 			MayHang:    s.health.MayHang(),
 		})
@@ -201,10 +185,10 @@ func (s *service) appendGaps(gaps []spotcheck.Gap, vip netip.Prefix, reports []p
 	return gaps
 }
 
-func (s *service) listedPorts() []clientwatch.Port { return clients.ListedPorts(s.view.Model.Conf) }
+func (s *Judge) listedPorts() []clientwatch.Port { return clients.ListedPorts(s.view.Model.Conf) }
 
 // watchedVerdict returns what the failover rules have published about the clients of a port, or "".
-func (s *service) watchedVerdict(target spotcheck.Target) cluster.ClientVerdict {
+func (s *Judge) watchedVerdict(target spotcheck.Target) cluster.ClientVerdict {
 	for _, e := range s.clients.published.Evidence {
 		if e.VIP == target.VIP && e.Port == target.Port.Number && e.UDP == target.Port.UDP {
 			return e.Verdict
@@ -213,11 +197,11 @@ func (s *service) watchedVerdict(target spotcheck.Target) cluster.ClientVerdict 
 	return ""
 }
 
-// requestLooks tells package clientwatch which VIPs to sample because no service probe tests some of their ports. Such spot checks use the
+// UpdateLooks returns the requests that tell package clientwatch which VIPs to sample because no service probe tests some of their ports. Such spot checks use the
 // cheap mode clientwatch.Look, but a VIP has one mode at a time. If the failover rules need a closer watch, their mode replaces Look, and
 // its reports serve the spot checks too. If the failover rules watch only the sockets, Look replaces their mode. The argument `restarted`
 // is true if the failover rules have just sent their own requests for all VIPs.
-func (e *Engine) requestLooks(s *service, restarted bool) {
+func (s *Judge) UpdateLooks(restarted bool) map[netip.Prefix]clientwatch.Request {
 	old := s.spotChecks.looks
 	rulesMode := s.clients.mode
 	s.spotChecks.looks = nil
@@ -225,7 +209,7 @@ func (e *Engine) requestLooks(s *service, restarted bool) {
 		s.spotChecks.looks = s.spotChecks.Ports()
 	}
 	if len(old)+len(s.spotChecks.looks) == 0 {
-		return
+		return nil
 	}
 	requests := map[netip.Prefix]clientwatch.Request{}
 	for vip := range old {
@@ -242,30 +226,38 @@ func (e *Engine) requestLooks(s *service, restarted bool) {
 		}
 		requests[vip] = clientwatch.Request{Mode: clientwatch.Look, Ports: ports, AnswersDue: s.spotChecks.answersDue}
 	}
-	addAll(&e.effects.WatchClients, requests)
+	return requests
 }
 
-// endLooks stops the sampling of a service's clients (the mode clientwatch.Look) at a reload, which may change the service's VIPs, ports
+// EndLooks stops the sampling of a service's clients (the mode clientwatch.Look) at a reload, which may change the service's VIPs, ports
 // and health checks. The next evaluation asks for the watches that are still needed. The results stay, so that a reload ends no alarm.
-func (e *Engine) endLooks(s *service) {
+func (s *Judge) EndLooks() map[netip.Prefix]clientwatch.Request {
+	requests := map[netip.Prefix]clientwatch.Request{}
 	for vip := range s.spotChecks.looks {
-		addAll(&e.effects.WatchClients, map[netip.Prefix]clientwatch.Request{vip: s.clients.watch.Request()})
+		requests[vip] = s.clients.watch.Request()
 	}
 	s.spotChecks.looks = nil
+	return requests
+}
+
+// ObserveListeners takes the TCP ports at which this host listens for a VIP, and reports whether they matter and have changed.
+func (s *Judge) ObserveListeners(vip netip.Prefix, listeners []spotcheck.Listener) (changed bool) {
+	unlisted := s.spotChecks.unlisted[vip]
+	if unlisted == nil || slices.Equal(unlisted.Listeners, listeners) {
+		return false
+	}
+	unlisted.Listeners = listeners
+	return true
 }
 
 // observeForSpotChecks passes a report on the clients' traffic to package spotcheck, and returns the part of the report that the failover
 // rules may use. If the report is only a sample (the mode clientwatch.Look), the rules get only the state of the listeners, because package
 // clients needs a closer watch for its decisions.
-func (e *Engine) observeForSpotChecks(s *service, vip netip.Prefix, report clientwatch.Report) clientwatch.Report {
-	isLook := s.spotChecks.looks[vip] != nil
-	if (isLook || s.clients.mode == clientwatch.Packets) && s.spotChecks.Observe(vip, &report, e.node.Now) {
-		e.markVIP(vip)
+func (s *Judge) observeForSpotChecks(vip netip.Prefix, report clientwatch.Report) (forRules clientwatch.Report, changed bool) {
+	changed = s.ExaminesClients(vip) && s.spotChecks.Observe(vip, &report, s.view.Node.Now)
+	if isLook := s.spotChecks.looks[vip] != nil; !isLook {
+		return report, changed
 	}
-	if !isLook {
-		return report
-	}
-	ClientWatchTested(report.Blind).apply(e)
 	var listeners clientwatch.Report
 	if s.clients.mode == clientwatch.Sockets {
 		listeners.Ports = make(map[clientwatch.Port]clientwatch.PortReport, len(report.Ports))
@@ -273,5 +265,5 @@ func (e *Engine) observeForSpotChecks(s *service, vip netip.Prefix, report clien
 			listeners.Ports[port] = clientwatch.PortReport{Listener: counts.Listener, QueueFull: counts.QueueFull}
 		}
 	}
-	return listeners
+	return listeners, changed
 }

@@ -1,4 +1,4 @@
-package failover
+package serving
 
 import (
 	"fmt"
@@ -36,7 +36,7 @@ type listeners struct {
 // Without this rule, the service would move to a standby whose port opens a second before the active node's port.
 //
 // Script: port-reopens-everywhere.
-func (s *service) updateListeners(matter bool) (missingNow []uint16) {
+func (s *Judge) updateListeners(matter bool) (missingNow []uint16) {
 	l := &s.listeners
 	l.allListen = false
 	if matter {
@@ -51,7 +51,7 @@ func (s *service) updateListeners(matter bool) (missingNow []uint16) {
 	return missingNow
 }
 
-// missingListener decides whether a standby is unfit because it lacks a listener.
+// MissingListener decides whether a standby is unfit because it lacks a listener.
 //
 // A standby that lacks a listener which clients need has the fitness Stuck, so the service does not move there. An operator may still move
 // the service there if the active node lacks the same listeners. The result is the reason, or the zero value.
@@ -60,9 +60,9 @@ func (s *service) updateListeners(matter bool) (missingNow []uint16) {
 // move would repair nothing, and would reset the clients of the other ports.
 //
 // Scripts: closed-everywhere, syn-proxy-on-hosts.
-func (s *service) missingListener() services.Reason {
+func (s *Judge) MissingListener() services.Reason {
 	needed := s.listeners.needed
-	if s.act.Announcing() || len(needed) == 0 || s.requestedMoveLosesNoPort() {
+	if s.last.Act.Announcing() || len(needed) == 0 || s.requestedMoveLosesNoPort() {
 		return services.Reason{}
 	}
 	return services.Reason{Code: services.CodeNoListener, Evidence: nothingListens(needed[0])}
@@ -75,7 +75,7 @@ func (s *service) missingListener() services.Reason {
 // Without this rule, a port that is closed on every node would block each drain.
 //
 // Script: drain-with-closed-port.
-func (s *service) requestedMoveLosesNoPort() bool {
+func (s *Judge) requestedMoveLosesNoPort() bool {
 	for _, peer := range s.view.Announcers() {
 		openThere := func(port uint16) bool { return !slices.Contains(peer.Service(s.view.Name).NoListener, port) }
 		if s.view.AskedToMoveFrom(peer) && !slices.ContainsFunc(s.listeners.needed, openThere) {
@@ -87,7 +87,7 @@ func (s *service) requestedMoveLosesNoPort() bool {
 
 // lacksPredecessorsListener reports whether this node announces without a listener that the previous active node has. Behind a SYN proxy no
 // service probe would show that fault.
-func (s *service) lacksPredecessorsListener(own *evidence.Own, missingNow []uint16) bool {
+func (s *Judge) lacksPredecessorsListener(own *evidence.Own, missingNow []uint16) bool {
 	return len(missingNow) > 0 && own.Act.Announcing() && s.evidence.PredecessorListens()
 }
 
@@ -98,7 +98,7 @@ func (s *service) lacksPredecessorsListener(own *evidence.Own, missingNow []uint
 // Without this rule, the node's backup route would take clients away from the ports that work, and could not repair the closed port.
 //
 // Script: no-backup-without-listener.
-func (s *service) listenersAllowBackup() bool {
+func (s *Judge) listenersAllowBackup() bool {
 	return len(s.listeners.needed) == 0 || s.evidence.RouteIsLost()
 }
 

@@ -1,13 +1,15 @@
-package failover
+package serving
 
 import (
+	"fmt"
+	"log/slog"
 	"slices"
 	"time"
 
 	"rhid/cluster"
+	"rhid/internal/api/control"
 	"rhid/internal/clientwatch"
 	"rhid/internal/failover/fitness"
-	"rhid/internal/failover/override"
 	"rhid/internal/failover/search"
 	"rhid/services"
 )
@@ -17,8 +19,8 @@ import (
 //
 // Capability: step-down.
 
-// attempts is the state of package search for one service: this node's step-down, and its attempts to restore the service.
-type attempts struct {
+// searchState is the state of package search for one service: this node's step-down, and its attempts to restore the service.
+type searchState struct {
 	// These are the facts.
 	sockets socketHistory
 
@@ -26,7 +28,6 @@ type attempts struct {
 	search.Machine
 
 	action search.Action // of the current evaluation
-	undo   search.Undo
 }
 
 // socketHistory follows this node's listening sockets while they are watched. A proxy may restart between two health checks.
@@ -39,11 +40,11 @@ type socketHistory struct {
 
 // observeSockets records whether every port has a socket. Nothing is known while package clientwatch does not watch the service, or has not
 // reported yet.
-func (s *service) observeSockets() {
+func (s *Judge) observeSockets() {
 	if s.clients.mode == clientwatch.Off || !s.clients.watch.Sampled() {
 		return
 	}
-	h := &s.attempts.sockets
+	h := &s.search.sockets
 	missing, allListen := s.clients.watch.Listeners()
 	if h.lacking && allListen {
 		h.returns++
@@ -54,14 +55,14 @@ func (s *service) observeSockets() {
 }
 
 // advanceSearch runs the state machine. It comes before the election, because a step-down lowers this node's fitness.
-func (s *service) advanceSearch(asked override.Requests, shared *surroundings) {
-	a := &s.attempts
+func (s *Judge) advanceSearch(from *Input) {
+	a := &s.search
 	in := search.Input{
 		Role:      s.searchRole(),
 		Place:     len(s.view.EarlierNodes()),
-		Repairs:   shared.repairs,
+		Repairs:   from.Repairs,
 		LinkWorks: s.evidence.LinkWorks(),
-		Retry:     asked.Failback || slices.Contains(asked.RetryNodes, s.view.Node.Self()),
+		Retry:     from.Asked.Failback || slices.Contains(from.Asked.RetryNodes, s.view.Node.Self()),
 		LossTime:  s.view.Node.Config().Cluster.LossTime,
 	}
 	in.Repairs.Service = s.health.Repairs()
@@ -72,13 +73,13 @@ func (s *service) advanceSearch(asked override.Requests, shared *surroundings) {
 	in.Listens = !a.sockets.lacking
 	in.PortClosed = a.sockets.lacking && a.sockets.closed
 	in.ListenerReturnedAt = a.sockets.returnedAt
-	in.Evidence = s.askClients(shared.clientWatch)
+	in.Evidence = s.askClients(from)
 	in.OnlyNewConnections = s.clients.decision.OnlyNewConnections
 	in.FailedPorts = s.clients.watch.FailedPorts()
 	in.FailingPorts = cluster.FailingPorts(s.clients.published.Evidence)
 	in.Dropped = s.clients.decision.Dropped
 	s.addLockouts(&in)
-	in.NoListener = s.missingListener().Code != "" // askClients has just updated the listeners
+	in.NoListener = s.MissingListener().Code != "" // askClients has just updated the listeners
 	next, action, deadline := search.Next(a.Machine, &in, s.view.Now)
 	if a.SteppedDown() && !next.SteppedDown() {
 		s.view.Recheck() // The earlier steps of this evaluation have still seen the step-down.
@@ -103,7 +104,7 @@ func (s *service) advanceSearch(asked override.Requests, shared *surroundings) {
 
 // addLockouts adds to the input the ports at which this host drops or refuses the clients, when no other node's probe reaches this
 // announcer. Package clients does not watch those ports.
-func (s *service) addLockouts(in *search.Input) {
+func (s *Judge) addLockouts(in *search.Input) {
 	if _, found := s.unprobedFault(); !found || in.FailedPorts != nil {
 		return
 	}
@@ -113,61 +114,29 @@ func (s *service) addLockouts(in *search.Input) {
 		}
 		if check.Symptom == cluster.SymptomNoListener { // The listener's return must end the step-down.
 			in.Listens = false
-			s.attempts.sockets.lacking = true
+			s.search.sockets.lacking = true
 		}
 	}
 }
 
 // searchRole returns what this node's route is for, as of the last evaluation.
-func (s *service) searchRole() search.Role {
+func (s *Judge) searchRole() search.Role {
 	switch {
-	case !s.takeover.activeSince.IsZero() && !s.export.Undelivered(): // The export timer handles a route that no router has.
+	case !s.last.ActiveSince.IsZero() && !s.export.Undelivered(): // The export timer handles a route that no router has.
 		return search.Active
-	case s.act.Verdict == services.Hold && s.handover.State.IsBackup():
+	case s.last.Act.Verdict == services.Hold && s.last.Handover.IsBackup():
 		return search.Backup
-	case s.act.Verdict == services.Hold && !s.plan.Degraded:
+	case s.last.Act.Verdict == services.Hold && !s.last.Plan.Degraded:
 		return search.Leaving
-	case !s.act.Announcing() && s.mayBackUp():
+	case !s.last.Act.Announcing() && s.MayBackUp(&s.last.State, &s.last.Plan):
 		return search.Standby
 	default:
 		return search.Bystander
 	}
 }
 
-// withholdLastResort decides whether this node withdraws although the election has given it a route.
-//
-// The node withdraws while it waits for gossip after a loss of contact (see mustListen), and while it gives back a service that it has only
-// just taken (see undoesTakeover). It also withdraws in three cases in which its route would hide a better route. First, an unheard node
-// reports in its routed answers that it can serve. Second, package search is testing whether the routers have another route that works.
-// Third, this node's router forwards nothing, and another site is active. In these three cases, this node announces again if the other
-// route fails too.
-//
-// The function changes d, and reports whether it has done so.
-//
-// Without this rule, the route of a node that serves nobody would keep the clients away from a node that can serve.
-//
-// Scripts: last-resort-yields-and-rests, kept-route-is-uncovered.
-func (s *service) withholdLastResort(d *services.Decision) (withheld bool) {
-	uncovers := s.attempts.Uncovering && d.Degraded
-	yields := s.leavesToUnheardNode(d) || uncovers || s.contact.LeavesStallToOtherSite(len(s.clients.decision.Failed) > 0)
-	electedWhileListening := s.contact.Listens() && d.Verdict == services.Announce
-	if !yields && !electedWhileListening && !s.contact.GivesBack() {
-		return false
-	}
-	if yields && s.act.Announcing() {
-		s.term.Suspend()
-	}
-	d.Verdict = services.Withdraw
-	d.Degraded = false
-	d.Reason = s.state.Reason
-	if s.act.Verdict == services.Undecided && s.view.Node.Fresh() { // A route from the daemon's last run may still serve.
-		d.Verdict = services.Undecided
-	}
-	return true
-}
-
 // published returns this node's part in a search, or nil. It also describes a step-down from before a restart.
-func (a *attempts) published() *cluster.Attempt {
+func (a *searchState) published() *cluster.Attempt {
 	if a.Idle() {
 		return nil
 	}
@@ -179,4 +148,20 @@ func (a *attempts) published() *cluster.Attempt {
 	attempt.FailedAt = attempt.FailedAt.Round(0)
 	attempt.NextAt = attempt.NextAt.Round(0)
 	return &attempt
+}
+
+func (s *Judge) recordClients(e cluster.ClientEvidence) {
+	level := slog.LevelInfo
+	if e.IsOutage() {
+		level = slog.LevelWarn
+	}
+	s.view.Node.Record(level, control.Event{
+		Kind: "service", Subject: s.view.Name, What: "clients", Code: string(e.Verdict), Detail: fmt.Sprintf("%s, %s", e.VIP, e),
+	})
+}
+
+func (s *Judge) recordFailedAttempt() {
+	s.view.Node.Record(slog.LevelWarn, control.Event{
+		Kind: "service", Subject: s.view.Name, What: "attempt failed", Detail: s.search.Attempt.Result,
+	})
 }

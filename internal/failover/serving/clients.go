@@ -1,7 +1,6 @@
-package failover
+package serving
 
 import (
-	"maps"
 	"net/netip"
 	"slices"
 	"time"
@@ -37,63 +36,19 @@ type clientEvidence struct {
 	mode      clientwatch.Mode  // how closely package clientwatch is to watch the clients next
 }
 
-// ClientsObserved carries the reports on the clients' traffic, for the VIPs that Effects.WatchClients has asked to watch.
-type ClientsObserved clientwatch.Reports
-
-func (ev ClientsObserved) apply(e *Engine) {
-	for _, vip := range slices.SortedFunc(maps.Keys(ev), netip.Prefix.Compare) {
-		s := e.byVIP[vip]
-		if s == nil {
-			continue
-		}
-		if s.clients.mode == clientwatch.Packets {
-			ClientWatchTested(ev[vip].Blind).apply(e)
-		}
-		report := e.observeForSpotChecks(s, vip, ev[vip])
-		if s.clients.watch.Observe(vip, report, e.node.Now) {
-			e.markVIP(vip)
-		}
-		if s.retention.ObserveClients(vip, report, e.node.Now) {
-			e.markVIP(vip)
-		}
-	}
-}
-
-// ClientWatchTested says why this host cannot capture the clients' packets. It is empty if the capture works.
-type ClientWatchTested string
-
-func (ev ClientWatchTested) apply(e *Engine) {
-	e.watchFault.Detail = string(ev)
-	e.node.TrackSince(&e.watchFault.Since, ev != "")
-}
-
-// CheckTimedOut carries the ID of a health check that has timed out but is still up.
-// The active node then watches its clients, to learn whether they fail too.
-type CheckTimedOut string
-
-func (ev CheckTimedOut) apply(e *Engine) {
-	users, nextResult := e.checks.Users(string(ev))
-	for _, name := range users {
-		if s := e.services[name]; s.act.Announcing() {
-			s.clients.checkDueBy = timing.Latest(s.clients.checkDueBy, nextResult)
-			e.dirty[name] = true
-		}
-	}
-}
-
 // askClients compares the probe results with the clients' traffic, and returns the evidence from which package search decides on a
-// step-down or a backup route. The argument `watching` means that this host can watch its clients' traffic.
-func (s *service) askClients(watching bool) (e search.Evidence) {
+// step-down or a backup route.
+func (s *Judge) askClients(in *Input) (e search.Evidence) {
 	c := &s.clients
-	own := s.ownRoute()
+	own := s.OwnRoute()
 
 	// 1. Take what the probes of all nodes show. The VIPs in the variable `suspected` have a loss that this node's route may cause.
 	var suspected []netip.Prefix
 	failsUnprobed := len(s.spotChecks.LockedOut()) > 0 || s.evidence.FailingBackup() != ""
-	disturbed := s.evidence.HasLoss() || !s.attempts.Idle() || c.mode == clientwatch.Packets || failsUnprobed
+	disturbed := s.evidence.HasLoss() || !s.search.Idle() || c.mode == clientwatch.Packets || failsUnprobed
 	disturbed = disturbed || s.evidence.FailsSomeFlows()
 	if disturbed {
-		e, suspected = s.evidence.ForSearch(own, &s.plan)
+		e, suspected = s.evidence.ForSearch(own, &s.last.Plan)
 	}
 
 	// 2. Evaluate the clients at the VIPs whose probes are lost.
@@ -106,7 +61,7 @@ func (s *service) askClients(watching bool) (e search.Evidence) {
 	listenersMatter := s.evidence.ListenersMatter()
 	missingPorts := s.updateListeners(listenersMatter)
 	backup := s.backupWithAllClients()
-	awaitsSample := watching && len(suspected) > 0 && (c.mode != clientwatch.Packets || !c.watch.Sampled())
+	awaitsSample := in.CanWatch && len(suspected) > 0 && (c.mode != clientwatch.Packets || !c.watch.Sampled())
 	s.view.TrackSince(&c.unsampledSince, awaitsSample)
 
 	// 4. Confirm or override the fault that the probes suggest. While an OSPF adjacency is new, packets that do not arrive are no fault.
@@ -127,7 +82,7 @@ func (s *service) askClients(watching bool) (e search.Evidence) {
 
 	// 5. Conclude what the peers are told, and what to watch next.
 	s.trackUndisputedLoss(situation.Losses)
-	s.adjustWatch(own, &situation, listenersMatter)
+	s.adjustWatch(own, &situation, listenersMatter, in.Retains)
 
 	// 6. Count the ports that work, by which the search compares the attempts of the nodes.
 	if disturbed {
@@ -147,7 +102,7 @@ func (s *service) askClients(watching bool) (e search.Evidence) {
 // Without this rule, a firewall that drops only probes would move a service whose clients are served.
 //
 // Scripts: clients-outrank-probes, crash-onto-host-firewall, syn-proxy-on-hosts.
-func (s *service) weighFault(e *search.Evidence, own *evidence.Own, missingPorts []uint16, backup string) {
+func (s *Judge) weighFault(e *search.Evidence, own *evidence.Own, missingPorts []uint16, backup string) {
 	c := &s.clients
 	now := s.view.Now
 	lockout, isLockedOut := s.unprobedFault()
@@ -178,7 +133,7 @@ func (s *service) weighFault(e *search.Evidence, own *evidence.Own, missingPorts
 }
 
 // adjustWatch publishes whether the clients of each port are served, and chooses how closely to watch the clients next.
-func (s *service) adjustWatch(own *evidence.Own, situation *clients.Situation, listenersMatter bool) {
+func (s *Judge) adjustWatch(own *evidence.Own, situation *clients.Situation, listenersMatter, retains bool) {
 	c := &s.clients
 	if own.Act.Announcing() {
 		situation.Losses = append(situation.Losses, c.published.Outages(s.evidence.LacksObserver)...)
@@ -193,7 +148,7 @@ func (s *service) adjustWatch(own *evidence.Own, situation *clients.Situation, l
 		c.mode = clientwatch.Packets
 	case own.Act.Announcing() && s.view.Within(c.checkDueBy, 0):
 		c.mode = clientwatch.Packets
-	case s.retention.WatchesClients():
+	case retains:
 		c.mode = clientwatch.Retained
 	case listenersMatter:
 		c.mode = clientwatch.Sockets
@@ -202,29 +157,40 @@ func (s *service) adjustWatch(own *evidence.Own, situation *clients.Situation, l
 	}
 }
 
-// servesClients reports whether this node's clients are served in spite of lost probes. The result is gossiped as Serving, so that the
+// ServesClients reports whether this node's clients are served in spite of lost probes. The result is gossiped as Serving, so that the
 // peers treat their loss as a filter against probes.
-func (s *service) servesClients() bool { return s.clients.decision.Serves }
+func (s *Judge) ServesClients() bool { return s.clients.decision.Serves }
 
-// endOutdatedWatches stops watching the clients of the services that a reload has removed, or whose VIPs or ports the reload has changed.
-// The other watches go on, because otherwise a reload could move a service whose probes are filtered.
-func (e *Engine) endOutdatedWatches(old map[string]*service) {
-	for name, s := range old {
-		sameAnswersDue := s.clients.mode == clientwatch.Off || slices.Equal(s.clients.answersDue, s.view.Model.AnsweringUDPPorts())
-		if e.services[name] != s || !s.clients.watch.Covers(s.view.Model.Conf) || !sameAnswersDue {
-			s.clients.mode = clientwatch.Off
-			e.watchClients(s)
-		}
-	}
+// WatchIsOutdated reports whether a reload has changed the VIPs or the ports that the watch of the clients is for.
+func (s *Judge) WatchIsOutdated() bool {
+	sameAnswersDue := s.clients.mode == clientwatch.Off || slices.Equal(s.clients.answersDue, s.view.Model.AnsweringUDPPorts())
+	return !s.clients.watch.Covers(s.view.Model.Conf) || !sameAnswersDue
 }
 
-// watchClients asks package clientwatch to start, change or stop the watch of a service's clients, and reports whether anything has
-// changed.
-func (e *Engine) watchClients(s *service) (changed bool) {
-	if !e.opts.ClientWatch {
-		return false
-	}
-	requests := s.clients.watch.Set(s.clients.mode, s.view.Model.Conf, e.node.Now, e.node.Config().Cluster.LossTime)
+// StopWatching ends the watch of the clients. UpdateWatch then has the requests for that.
+func (s *Judge) StopWatching() { s.clients.mode = clientwatch.Off }
+
+// AwaitCheck has the clients watched until the next result of a health check that has timed out.
+func (s *Judge) AwaitCheck(dueBy time.Time) {
+	s.clients.checkDueBy = timing.Latest(s.clients.checkDueBy, dueBy)
+}
+
+// ExaminesClients reports whether the watch of a VIP looks at its packets, so that its report also says whether this host can do that.
+func (s *Judge) ExaminesClients(vip netip.Prefix) bool {
+	return s.clients.mode == clientwatch.Packets || s.spotChecks.looks[vip] != nil
+}
+
+// ObserveClients takes a report on the clients of a VIP. It returns the part of it that the failover rules may use, and whether the service
+// must be evaluated.
+func (s *Judge) ObserveClients(vip netip.Prefix, report clientwatch.Report) (forRules clientwatch.Report, changed bool) {
+	forRules, spotChecksChanged := s.observeForSpotChecks(vip, report)
+	watchChanged := s.clients.watch.Observe(vip, forRules, s.view.Node.Now)
+	return forRules, spotChecksChanged || watchChanged
+}
+
+// UpdateWatch returns the requests that start, change or stop the watch of the clients, or nil if nothing has changed.
+func (s *Judge) UpdateWatch() map[netip.Prefix]clientwatch.Request {
+	requests := s.clients.watch.Set(s.clients.mode, s.view.Model.Conf, s.view.Node.Now, s.view.Node.Config().Cluster.LossTime)
 	if requests != nil && s.clients.mode != clientwatch.Off {
 		s.clients.answersDue = s.view.Model.AnsweringUDPPorts()
 		for _, vip := range s.view.VIPs() {
@@ -233,13 +199,12 @@ func (e *Engine) watchClients(s *service) (changed bool) {
 			requests[vip] = request
 		}
 	}
-	addAll(&e.effects.WatchClients, requests)
-	return requests != nil
+	return requests
 }
 
 // blameRouters keeps a fault of the LAN's routers from counting against this node. If any node has lost its probes of the service, or the
 // routers count as lost, it also drops the conclusion that the clients are served and the service must stay.
-func (s *service) blameRouters(e *search.Evidence) {
+func (s *Judge) blameRouters(e *search.Evidence) {
 	e.Fault = search.Fault{}
 	e.Unreached = ""
 	d := &s.clients.decision
