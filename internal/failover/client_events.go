@@ -50,7 +50,7 @@ type CheckTimedOut string
 func (ev CheckTimedOut) apply(e *Engine) {
 	users, nextResult := e.checks.Users(string(ev))
 	for _, name := range users {
-		if s := e.services[name]; s.act.Announcing() {
+		if s := e.services[name]; s.last.Act.Announcing() {
 			s.serving.AwaitCheck(nextResult)
 			e.dirty[name] = true
 		}

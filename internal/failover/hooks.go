@@ -20,7 +20,7 @@ type EndedShift struct {
 // is cancelled, this node stops applying it at once, although the cluster clears the shift's operator override only later.
 func (e *Engine) advanceShift(s *service, d *services.Decision) *services.TrafficShift {
 	out := s.shift.Advance(&s.view, shift.Input{
-		Decision: d, Previous: &s.plan, Announcing: s.act.Announcing(), Exported: s.export.Summary.All, PathProbes: e.opts.PathProbes,
+		Decision: d, Previous: &s.last.Plan, Announcing: s.last.Act.Announcing(), Exported: s.export.Summary.All, PathProbes: e.opts.PathProbes,
 	})
 	if out.Cancel != nil {
 		for _, stored := range e.overrides.EndShift(&e.node, out.Cancel.Override) {
@@ -60,7 +60,7 @@ func (e *Engine) updateDNS() {
 	}
 	// The new table may begin or cease to send the clients of a drained or drilled site elsewhere.
 	for _, s := range e.ordered {
-		if s.view.DNSOnly() && (e.drills.Affects(s.view.Name) || slices.ContainsFunc(s.plan.Candidates, services.Candidate.IsDrained)) {
+		if s.view.DNSOnly() && (e.drills.Affects(s.view.Name) || slices.ContainsFunc(s.last.Plan.Candidates, services.Candidate.IsDrained)) {
 			e.timers.Set(&s.timer, e.node.Now.Add(timing.FollowUp))
 		}
 	}

@@ -60,33 +60,6 @@ func (e *Engine) inputs(electing []services.Service, query *timing.Clock) servic
 	return in
 }
 
-// ownState returns what this node says about itself, to the election and to its peers. It adds the facts about the route to s.state, and is
-// the only place that sets those facts.
-func (s *service) ownState() services.State {
-	state := s.state
-	state.Announcing = s.act.Announcing()
-	state.Rank = s.act.Rank
-	state.Share = s.plan.Share
-	state.Keeps = s.plan.Verdict == services.Announce && s.plan.Everywhere && s.plan.Degraded
-	state.HandsOver = s.handsOver()
-	state.Tentative = s.isTentative()
-	state.Takeover = s.takeover.Level
-	state.TookOverFrom = s.takeover.From
-	state.FailedPartly = s.serving.FailedPartly()
-	state.TakesBackFrom = s.undo.From
-	return state
-}
-
-// ownInput adds to ownState what only this node's own election uses.
-func (s *service) ownInput(clock *timing.Clock) services.State {
-	state := s.ownState()
-	state.Exported = state.Announcing && s.export.Summary.All
-	state.Converged = state.Exported
-	state.Overdue = s.export.Timers.Overdue(clock, s.view.Node.Self())
-	state.Waited = clock.Elapsed(s.handover.DemotedAt, s.view.Node.Config().Stop.DrainTime)
-	return state
-}
-
 // peerInputs returns a peer's states for the election. Each state has the conclusions that the peer has gossiped, and what this node has
 // concluded about the peer's route. A service without a VIP has no route to witness, so its takeover waits while the peer may be in a
 // gap of the line between the sites.
@@ -118,4 +91,14 @@ func peerInputs(peer *cluster.NodeView, all []*service, query *timing.Clock, may
 		states[s.view.Name] = state
 	}
 	return states
+}
+
+// ownInput adds to what this node says about itself what only this node's own election uses.
+func (s *service) ownInput(clock *timing.Clock) services.State {
+	state := s.route.Describe(s.state)
+	state.Exported = state.Announcing && s.export.Summary.All
+	state.Converged = state.Exported
+	state.Overdue = s.export.Timers.Overdue(clock, s.view.Node.Self())
+	state.Waited = s.route.HasWaitedForDrain(clock)
+	return state
 }

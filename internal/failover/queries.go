@@ -92,7 +92,7 @@ func (e *Engine) DrillPlanner() *drill.Planner {
 	for _, s := range e.ordered {
 		reachable := len(s.view.Exporters()) > 0 && s.evidence.UnreachableSince.IsZero() && !p.Cover.HasUnreachableAddress(s.view.Model.Conf)
 		p.Services[s.view.Name] = &drill.Service{
-			Conf: s.view.Model.Conf, Plan: s.plan, Reachable: reachable, Steered: e.dns.Requires(s.view.Name),
+			Conf: s.view.Model.Conf, Plan: s.last.Plan, Reachable: reachable, Steered: e.dns.Requires(s.view.Name),
 		}
 	}
 	return p

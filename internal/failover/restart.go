@@ -29,7 +29,8 @@ func (e *Engine) storeStepDown(s *service) {
 
 // storeHold stores the term of an `all_down: keep` service, and whether this node announces it.
 func (e *Engine) storeHold(s *service) {
-	hold := Hold{Term: s.term.Number(), Held: s.term.IsActive()}
+	var hold Hold
+	hold.Term, hold.Held = s.route.Term()
 	if s.view.KeepsWhenAllDown() && hold != e.holds[s.view.Name] {
 		e.holds[s.view.Name] = hold
 		e.effects.Holds = e.holds
@@ -47,4 +48,11 @@ func (e *Engine) storeFailedBackends(s *service) {
 		delete(e.failedBackends, s.view.Name)
 	}
 	e.effects.FailedBackends = e.failedBackends
+}
+
+// Hold is what a node remembers of an `all_down: keep` service across a restart: its term, and whether it was announcing (Held). Its JSON
+// form is stored.
+type Hold struct {
+	Term uint64 `json:"term"`
+	Held bool   `json:"held"`
 }

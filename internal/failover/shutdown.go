@@ -50,7 +50,7 @@ func (s *shutdown) request(node *view.Node, local []*service) {
 		withdrawBy: node.Now.Add(stop.Timeout * 3 / 4), deadline: node.Now.Add(stop.Timeout),
 	}
 	s.enter(node, Draining)
-	if !slices.ContainsFunc(local, func(each *service) bool { return each.act.Announcing() }) {
+	if !slices.ContainsFunc(local, func(each *service) bool { return each.last.Act.Announcing() }) {
 		s.enter(node, Withdrawing)
 	}
 }
@@ -96,11 +96,11 @@ func (s *shutdown) advance(node *view.Node, local []*service, remainingVIP func(
 //
 // Script: stop-waits-for-guard.
 func awaitsSuccessor(s *service) bool {
-	if s.handover.State.IsGuarded() {
+	if s.last.Handover.IsGuarded() {
 		return true
 	}
 	unchecked := func(c services.Candidate) bool { return c.Alive && c.Fitness == services.Unknown }
-	return s.act.Announcing() && (s.plan.Verdict == services.Hold || slices.ContainsFunc(s.plan.Candidates, unchecked))
+	return s.last.Act.Announcing() && (s.last.Plan.Verdict == services.Hold || slices.ContainsFunc(s.last.Plan.Candidates, unchecked))
 }
 
 // givesWayToLastResort decides whether a stopping node leaves the election before it exits.

@@ -1,4 +1,4 @@
-package failover
+package route
 
 import (
 	"slices"
@@ -35,12 +35,12 @@ func otherSitesInAS(v *view.Service) []*cluster.NodeView {
 // Without this rule, the takeover MED of one site would attract the clients of the other sites.
 //
 // Script: silent-host-with-site-scope.
-func (s *service) takeoverLevel() (level uint32) {
+func (s *Controller) takeoverLevel() (level uint32) {
 	if !s.takeover.AwaitsOtherSites {
 		level = s.takeover.Level
 	}
 	if s.plan.Rank == 0 && !s.takeover.activeSince.IsZero() {
-		for _, peer := range otherSitesInAS(&s.view) {
+		for _, peer := range otherSitesInAS(s.view) {
 			level = max(level, peer.Service(s.view.Name).Takeover)
 		}
 	}
@@ -73,7 +73,7 @@ func canLoseByMED(v *view.Service, silent string) bool {
 // their connections would be reset when they return.
 //
 // Script: site-awaits-rejected-lsa.
-func (s *service) awaitsOSPFRouteInSite(d *services.Decision) bool {
+func (s *Controller) awaitsOSPFRouteInSite(d *services.Decision) bool {
 	stillHasRank := s.act.Announcing() && s.act.Rank < s.view.WorstRank()
 	isHealthy := s.state.Fitness >= services.Drained
 	hasJustLostProxy := s.view.Via(model.ViaKernel) && s.view.Within(s.proxy.ExitedSince(), timing.Turn)

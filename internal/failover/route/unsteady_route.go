@@ -1,4 +1,4 @@
-package failover
+package route
 
 import "rhid/services"
 
@@ -6,8 +6,8 @@ import "rhid/services"
 
 const unsteadyRoute = "the routers keep losing its route"
 
-// yieldsForRoute returns why this node gives way for a route that comes and goes, or the zero value; see evidence.RouteKeepsFailing.
-func (s *service) yieldsForRoute() services.Reason {
+// YieldsForUnsteadyRoute returns why this node gives way for a route that comes and goes, or the zero value; see evidence.RouteKeepsFailing.
+func (s *Controller) YieldsForUnsteadyRoute() services.Reason {
 	isSoleActive := s.isActive() && s.view.Model.Conf.AnnouncersN() == 1 && s.plan.Shift == nil && !s.plan.Degraded
 	s.routeUnsteadySince = s.evidence.RouteKeepsFailing(isSoleActive)
 	if s.routeUnsteadySince.IsZero() {

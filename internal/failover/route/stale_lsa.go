@@ -1,4 +1,4 @@
-package failover
+package route
 
 import (
 	"time"
@@ -23,9 +23,9 @@ func (l *staleLSA) isPending() bool { return !l.since.IsZero() }
 
 // trackStaleLSA reports whether this node must keep an OSPF route at the worst rank for now, instead of withdrawing it. postponesWithdrawal
 // decides for how long.
-func (s *service) trackStaleLSA(action announce.Action, phase Phase) bool {
+func (s *Controller) trackStaleLSA(action announce.Action) bool {
 	l := &s.staleLSA
-	withdraws := action == announce.Withdraw && phase < Withdrawing && s.hasOnlyRanks()
+	withdraws := action == announce.Withdraw && !s.view.Node.Withdrawing && s.hasOnlyRanks()
 	s.view.TrackSince(&l.reconnectedAt, l.isPending() && !s.export.Disconnected())
 	s.view.TrackSince(&l.since, withdraws && s.postponesWithdrawal())
 	return l.isPending()
@@ -45,7 +45,7 @@ func (s *service) trackStaleLSA(action announce.Action, phase Phase) bool {
 // Without this rule, the old route of a host or site that returns would attract the clients for a moment, and reset their connections.
 //
 // Scripts: ospf-stale-lsa, ospf-stale-lsa-without-successor.
-func (s *service) postponesWithdrawal() bool {
+func (s *Controller) postponesWithdrawal() bool {
 	if !s.view.Model.WorstRankLoses() || s.view.DrainedEverywhere() {
 		return false
 	}
@@ -57,9 +57,9 @@ func (s *service) postponesWithdrawal() bool {
 	return (!s.export.Summary.All || mayBeNeeded) && s.view.Within(s.staleLSA.reconnectedAt, timing.LSAInterval)
 }
 
-// remainingRoute says where a route that this node has given up may still attract clients, or returns "". A postponed withdrawal attracts
+// RemainingRoute says where a route that this node has given up may still attract clients, or returns "". A postponed withdrawal attracts
 // no clients once the routers have declared the node dead, so a drain need not wait for it.
-func (s *service) remainingRoute() string {
+func (s *Controller) RemainingRoute() string {
 	node := s.view.Node
 	if s.staleLSA.isPending() && s.export.Disconnected() {
 		deadInterval := node.Config().RouteLifetime(s.view.Model.Conf, node.Self())

@@ -1,4 +1,4 @@
-package failover
+package route
 
 import (
 	"net/netip"
@@ -15,7 +15,7 @@ import (
 // Capability: OSPF.
 
 // hasOnlyRanks reports whether the service's routes have no MED, so only the costs of their ranks order them.
-func (s *service) hasOnlyRanks() bool { return !s.view.Via(model.ViaBGP) }
+func (s *Controller) hasOnlyRanks() bool { return !s.view.Via(model.ViaBGP) }
 
 // hasTakeoverCost decides whether an OSPF route may displace a stale route, with a cost below that of rank 0.
 //
@@ -26,7 +26,7 @@ func (s *service) hasOnlyRanks() bool { return !s.view.Via(model.ViaBGP) }
 // Without this rule, the successor's route would only tie with the stale route, and clients would wait for the dead interval.
 //
 // Script: ospf-takeover-cost.
-func (s *service) hasTakeoverCost(stale *takeover.Stale) bool {
+func (s *Controller) hasTakeoverCost(stale *takeover.Stale) bool {
 	node := s.view.Node
 	return stale.Node != "" && node.Config().DisplacesOverOSPF(s.view.Model.Conf, stale.Node, node.Self())
 }
@@ -39,7 +39,7 @@ func (s *service) hasTakeoverCost(stale *takeover.Stale) bool {
 // Without this rule, a drain would now and then refuse an IPv6 client's connection as unreachable.
 //
 // Script: ospf-ipv6-drain.
-func (s *service) awaitsSecondOSPF6Route() bool {
+func (s *Controller) awaitsSecondOSPF6Route() bool {
 	hasIPv6 := slices.ContainsFunc(s.view.VIPs(), func(vip netip.Prefix) bool { return vip.Addr().Is6() })
 	stillHasRank := s.handover.State == handover.AwaitingSuccessor && s.act.Announcing() && s.act.Rank < s.view.WorstRank()
 	if !s.hasOnlyRanks() || !hasIPv6 || !stillHasRank || s.state.Fitness < services.Trial {

@@ -1,4 +1,4 @@
-package failover
+package route
 
 import (
 	"slices"
@@ -25,13 +25,13 @@ type takeoverState struct {
 }
 
 // isActive reports whether this node announces as the elected node, and not as a standby that has only a tentative route.
-func (s *service) isActive() bool {
+func (s *Controller) isActive() bool {
 	return s.act.Verdict == services.Announce && !s.takeover.IsTentativeStandby()
 }
 
 // advanceTakeover runs after the handover, and chooses the takeover mode. In the mode Tentative, it sets route.Reason and route.Previous,
 // from which the rank follows. Without path probes nothing could end that mode, so the mode is then always Regular.
-func (s *service) advanceTakeover(route *rank.Situation, pathProbes bool) {
+func (s *Controller) advanceTakeover(route *rank.Situation, pathProbes bool) {
 	t := &s.takeover
 	plan := &s.plan
 	if plan.Verdict == services.Undecided {
@@ -62,7 +62,7 @@ func (s *service) advanceTakeover(route *rank.Situation, pathProbes bool) {
 
 // keepDisplacing runs before the handover, for a node that displaces a stale route and is no longer elected. It either keeps or drops the
 // takeover attributes. It returns the stale route that this node still displaces, if any.
-func (s *service) keepDisplacing(d *services.Decision, election handover.Election) handover.DeadRoute {
+func (s *Controller) keepDisplacing(d *services.Decision, election handover.Election) handover.DeadRoute {
 	t := &s.takeover
 	if t.Mode != takeover.Displacing || election == handover.Elected || election == handover.Undecided {
 		return handover.DeadRoute{}
@@ -80,7 +80,7 @@ func (s *service) keepDisplacing(d *services.Decision, election handover.Electio
 
 // successorDisplaces reports whether an elected peer has exported a route with the takeover attributes, which can displace the stale route
 // in place of this node's route.
-func (s *service) successorDisplaces(d *services.Decision) bool {
+func (s *Controller) successorDisplaces(d *services.Decision) bool {
 	node := s.view.Node
 	return slices.ContainsFunc(s.view.Announcers(), func(peer *cluster.NodeView) bool {
 		hasTakenOver := s.view.SameScope(peer) && d.Candidate(peer.Name).Chosen && peer.Service(s.view.Name).Takeover > 0
@@ -91,13 +91,13 @@ func (s *service) successorDisplaces(d *services.Decision) bool {
 // chooseTakeoverMode runs the state machine of package takeover. The caller has set this node's role in the input, and the function adds
 // the other fields. The argument `old` is the machine's state after the last evaluation. The result is the node whose route may be stale,
 // or "".
-func (s *service) chooseTakeoverMode(old takeover.Machine, in *takeover.Input) string {
+func (s *Controller) chooseTakeoverMode(old takeover.Machine, in *takeover.Input) string {
 	contender := s.view.PeerState(old.Displaced())
 	in.Evidence = s.evidence.ForTakeover(old.Displaced())
 	in.LossTime = s.view.Node.Config().Cluster.LossTime
 	in.RankOnly = s.hasOnlyRanks()
 	in.Contending = contender.Announcing && contender.Rank == 0
-	in.SharesAS = len(otherSitesInAS(&s.view)) > 0
+	in.SharesAS = len(otherSitesInAS(s.view)) > 0
 	in.TakeoverCost = in.RankOnly && s.hasTakeoverCost(&in.Stale)
 	in.Earlier = s.act.Verdict == services.Announce && s.term.Number() < in.Stale.Term
 	next, deadline := takeover.Next(old, in, s.view.Now)
@@ -117,7 +117,7 @@ func (s *service) chooseTakeoverMode(old takeover.Machine, in *takeover.Input) s
 // would raise their terms in turn for ever.
 //
 // Scripts: second-announcer-takes-over, last-resorts-come-to-rest.
-func (s *service) outlastDisplacedTerm(stale *takeover.Stale) {
+func (s *Controller) outlastDisplacedTerm(stale *takeover.Stale) {
 	if s.takeover.Mode == takeover.Displacing && stale.Silent && s.act.Announcing() {
 		s.term.Advance(term.Displaced, stale.Term)
 	}
@@ -133,11 +133,11 @@ func (s *service) outlastDisplacedTerm(stale *takeover.Stale) {
 // Without this rule, a fault that ends within `loss_time` would move the clients to the standby and back.
 //
 // Scripts: short-blip, ospf-kept-route, ospf-blip.
-func (s *service) tentativeRank(silent string) rank.Reason {
+func (s *Controller) tentativeRank(silent string) rank.Reason {
 	switch {
 	case s.takeover.LastRank > 0:
 		return rank.TentativeAnnouncer
-	case canLoseByMED(&s.view, silent):
+	case canLoseByMED(s.view, silent):
 		return rank.TentativeByMED
 	case s.hasOnlyRanks():
 		return rank.TentativeWithOSPF
@@ -159,7 +159,7 @@ func (t *takeoverState) isTentative() bool { return t.Mode == takeover.Tentative
 // its clients would move for nothing.
 //
 // Script: backup-replaces-nobody.
-func (s *service) isTentative() bool {
+func (s *Controller) isTentative() bool {
 	if s.handover.State.IsBackup() && s.act.Rank < s.view.WorstRank() {
 		return !s.evidence.DrawsTraffic()
 	}
@@ -174,7 +174,7 @@ func (s *service) isTentative() bool {
 // Without this rule, the routers could keep sending the clients to the failed node.
 //
 // Script: kept-route-in-partition.
-func (s *service) mustWinTie(reason rank.Reason) bool {
+func (s *Controller) mustWinTie(reason rank.Reason) bool {
 	failedPeerMayKeepRoute := s.view.KeepsWhenAllDown() || s.view.Node.Config().Cluster.MaxWithdrawals != 0
 	return reason == rank.Tentative && failedPeerMayKeepRoute && s.view.Model.Conf.Metric.Step > 1
 }

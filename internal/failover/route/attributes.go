@@ -1,4 +1,4 @@
-package failover
+package route
 
 import (
 	"rhid/announce"
@@ -6,15 +6,17 @@ import (
 	"rhid/internal/config/model"
 	"rhid/internal/failover/rank"
 	"rhid/internal/failover/retention"
+	"rhid/internal/failover/view"
 	"rhid/services"
 )
 
 // This file connects package rank to the engine, and turns the plan into the route that package announce is given.
 
-// updateRoute gives package announce the route that follows from the plan, if that route has changed.
-func (e *Engine) updateRoute(s *service, situation rank.Situation) {
+// updateRoute sets the route that follows from the plan, and reports whether it has changed.
+func (s *Controller) updateRoute(around *Surroundings) (changed bool) {
+	situation := s.situation
 	announced := s.route.Action == announce.Announce
-	situation.Mark = markFor(&s.plan, e.shutdown.phase)
+	situation.Mark = markFor(&s.plan, s.view.Node)
 	if situation.Reason == rank.Elected && s.contact.AwaitsWAN() {
 		situation.Reason = rank.Tentative
 	}
@@ -26,45 +28,44 @@ func (e *Engine) updateRoute(s *service, situation rank.Situation) {
 	if s.contact.RouterIsLost() { // See LeavesStallToOtherSite for why the route may stay.
 		situation.Mark = rank.Draining
 	}
-	route := routeOf(actionFor(&s.plan, e.shutdown.phase), &situation)
+	route := routeOf(actionFor(&s.plan, s.view.Node), &situation)
 	route.Share = s.plan.Share
 	route.Concedes = s.takeover.Concedes || situation.Reason == rank.TentativeByMED
 	route.WinsTie = s.mustWinTie(situation.Reason)
 	if situation.Mark == rank.Unmarked {
 		route.Takeover = s.takeoverLevel()
 	}
-	if s.retention != nil {
+	if around.Retention != nil {
 		in := retention.Input{
 			Plan: &s.plan, Announced: announced, ExportTimeout: s.export.Timers.Timeout(), Paused: s.contact.MayResumeConnections,
-			HasRoute: e.exports.HasRoute(s.view.Model) && !s.staleLSA.isPending(),
+			HasRoute: around.Exports.HasRoute(s.view.Model) && !s.staleLSA.isPending(),
 		}
-		in.Bound, in.BindingKnown = e.exports.Bound(s.view.Model)
-		s.retention.ObserveLAN(s.evidence.LANIsInTrouble)
-		route = s.retention.Adjust(route, in)
+		in.Bound, in.BindingKnown = around.Exports.Bound(s.view.Model)
+		around.Retention.ObserveLAN(s.evidence.LANIsInTrouble)
+		route = around.Retention.Adjust(route, in)
 	}
-	if s.trackStaleLSA(route.Action, e.shutdown.phase) {
+	if s.trackStaleLSA(route.Action) {
 		situation.Mark = rank.Draining
 		route = routeOf(announce.Announce, &situation)
 	}
 	route.InTurn = s.changesInTurn(route)
 	if route == s.route {
-		return
+		return false
 	}
 	if announced && route.Action == announce.Announce {
 		s.export.AttributesChanged()
 	}
 	s.evidence.RoutesChanged()
 	s.route = route
-	e.effects.Wanted = e.wanted
-	copy(e.wanted[s.firstWanted:], s.view.Model.Wanted(route))
+	return true
 }
 
 // actionFor maps a decision to what package announce does with the route. A stopping daemon withdraws in the end, whatever the decision.
-func actionFor(d *services.Decision, phase Phase) announce.Action {
+func actionFor(d *services.Decision, node *view.Node) announce.Action {
 	switch {
 	case d.Verdict == services.Undecided:
 		return announce.Leave
-	case d.Verdict == services.Withdraw, phase >= Withdrawing:
+	case d.Verdict == services.Withdraw, node.Withdrawing:
 		return announce.Withdraw
 	default:
 		return announce.Announce
@@ -73,9 +74,9 @@ func actionFor(d *services.Decision, phase Phase) announce.Action {
 
 // markFor says whether a decision marks the route as draining or degraded, which gives the route the worst rank. A stopping daemon first
 // marks all its routes as draining.
-func markFor(d *services.Decision, phase Phase) rank.Mark {
+func markFor(d *services.Decision, node *view.Node) rank.Mark {
 	switch {
-	case phase == Draining, d.Verdict == services.Hold && d.Draining:
+	case node.Stopping && !node.Withdrawing, d.Verdict == services.Hold && d.Draining:
 		return rank.Draining
 	case d.Degraded:
 		return rank.Degraded

@@ -1,4 +1,4 @@
-package failover
+package route
 
 import (
 	"slices"
@@ -20,7 +20,7 @@ import (
 
 // advanceHandover returns what this node does with its route after an election. The argument guardedVIPs is the number of VIPs of other
 // services that are in a guarded withdrawal.
-func (s *service) advanceHandover(d *services.Decision, guardedVIPs int) handover.Action {
+func (s *Controller) advanceHandover(d *services.Decision, guardedVIPs int) handover.Action {
 	in := s.handoverInput(d, guardedVIPs)
 	in.Own.Hides = s.keepDisplacing(d, in.Election)
 	old := s.handover
@@ -42,7 +42,7 @@ func (s *service) advanceHandover(d *services.Decision, guardedVIPs int) handove
 
 // handoverInput collects the input of the state machine. It changes the election's result `d` if this node must not announce although the
 // election has given it a route; see withholdLastResort.
-func (s *service) handoverInput(d *services.Decision, guardedVIPs int) handover.Input {
+func (s *Controller) handoverInput(d *services.Decision, guardedVIPs int) handover.Input {
 	node := s.view.Node
 	conf := node.Config()
 	own := d.Candidate(node.Self())
@@ -84,7 +84,7 @@ func (s *service) handoverInput(d *services.Decision, guardedVIPs int) handover.
 	return in
 }
 
-func (s *service) peerIsGuarded() bool {
+func (s *Controller) peerIsGuarded() bool {
 	for peer := range s.view.Node.LivePeers {
 		if peer.Service(s.view.Name).Handover == cluster.HandoverGuarded {
 			return true
@@ -102,12 +102,12 @@ func (s *service) peerIsGuarded() bool {
 // Without this rule, a1 could not undo its withdrawal. If the routers filter the successor's route, the outage would be permanent.
 //
 // Script: reload-during-guard.
-func (s *service) wasRemovedFromOrder(own *services.Candidate) bool {
+func (s *Controller) wasRemovedFromOrder(own *services.Candidate) bool {
 	return own.Node == "" && s.state.Fitness >= services.Stuck && !s.view.DrainedEverywhere()
 }
 
 // keepsRank reports whether a node that is handing over does not give its route the worst rank yet.
-func (s *service) keepsRank(d *services.Decision, degraded bool) bool {
+func (s *Controller) keepsRank(d *services.Decision, degraded bool) bool {
 	linkWasSilent := s.contact.KeepsRoute() && s.act.Announcing() && !degraded
 	hidesDeadRoute := s.takeover.Displaced() != ""
 	awaitsSuccessor := s.awaitsSuccessorRoute(d) || s.awaitsOSPFRouteInSite(d)
@@ -123,7 +123,7 @@ func (s *service) keepsRank(d *services.Decision, degraded bool) bool {
 // routers with iBGP would also try each other's outdated copies of the old route, and loop.
 //
 // Scripts: successor-exports-nothing, one-successor-exports-nothing.
-func (s *service) awaitsSuccessorRoute(d *services.Decision) bool {
+func (s *Controller) awaitsSuccessorRoute(d *services.Decision) bool {
 	awaited := false
 	for peer := range s.view.Node.LivePeers {
 		if !s.view.SameScope(peer) || !d.Candidate(peer.Name).Chosen {
@@ -140,7 +140,7 @@ func (s *service) awaitsSuccessorRoute(d *services.Decision) bool {
 
 // changesInTurn reports whether the next change of the route is sent to one BGP router after the other. That is so if a node that still
 // serves makes its route worse, or begins a guarded withdrawal. In a failover, all routers get the change at once.
-func (s *service) changesInTurn(next model.RouteAction) bool {
+func (s *Controller) changesInTurn(next model.RouteAction) bool {
 	if next.Action == s.route.Action && next.Rank == s.route.Rank { // The last change may still be under way.
 		return s.route.InTurn
 	}
@@ -151,13 +151,13 @@ func (s *service) changesInTurn(next model.RouteAction) bool {
 
 // handsOver reports whether this node was active, is healthy, and has not finished its handover. Such a node takes the service back if its
 // successor steps down.
-func (s *service) handsOver() bool {
+func (s *Controller) handsOver(fitness services.Fitness) bool {
 	state := s.handover.State
 	waiting := state != handover.Standby && state != handover.Active && !state.IsBackup()
-	return waiting && s.state.Fitness >= services.Trial
+	return waiting && fitness >= services.Trial
 }
 
-// undoFailedMove decides whether a node that is handing over takes the service back.
+// UndoFailedMove decides whether a node that is handing over takes the service back.
 //
 // The node takes the service back, even if it is drained, when a peer gossips its own step-down in a later term. The node keeps the service
 // until the successor is fit again, an operator asks for another move, or this node is no longer healthy.
@@ -167,12 +167,12 @@ func (s *service) handsOver() bool {
 // Without this rule, a drain onto a black hole would send the clients on to an untested standby, or leave them unserved.
 //
 // Script: drain-onto-black-hole.
-func (s *service) undoFailedMove(commanded bool) {
+func (s *Controller) UndoFailedMove(commanded bool) {
 	undo := &s.undo
-	if undo.Update(&s.view, s.handsOver(), s.term.Number(), commanded) {
-		s.term.Advance(term.UndidMove, s.highestTerm())
+	if undo.Update(s.view, s.handsOver(s.last.State.Fitness), s.term.Number(), commanded) {
+		s.term.Advance(term.UndidMove, s.HighestTerm())
 	}
-	if s.state.Fitness < services.Trial {
+	if s.last.State.Fitness < services.Trial {
 		undo.From = ""
 	}
 }
@@ -185,7 +185,7 @@ func (s *service) undoFailedMove(commanded bool) {
 // Without this rule, an old step-down of a third node would undo a fail-back, and the clients would move twice.
 //
 // Script: old-failure-undoes-nothing.
-func (s *service) outlastFailedPeers() {
+func (s *Controller) outlastFailedPeers() {
 	for peer := range s.view.Node.LivePeers {
 		if state := peer.Service(s.view.Name); state.FailedAfter(s.term.Number()) {
 			s.term.Advance(term.PeerFailedEarlier, state.Term)
@@ -206,7 +206,7 @@ func (s *service) outlastFailedPeers() {
 // Without this rule, the route of a node that serves nobody would keep the clients away from a node that can serve.
 //
 // Scripts: last-resort-yields-and-rests, kept-route-is-uncovered.
-func (s *service) withholdLastResort(d *services.Decision) (withheld bool) {
+func (s *Controller) withholdLastResort(d *services.Decision) (withheld bool) {
 	uncovers := s.serving.Uncovers() && d.Degraded
 	yields := s.leavesToUnheardNode(d) || uncovers || s.contact.LeavesStallToOtherSite(len(s.serving.Clients().Failed) > 0)
 	electedWhileListening := s.contact.Listens() && d.Verdict == services.Announce
@@ -232,7 +232,7 @@ func (s *service) withholdLastResort(d *services.Decision) (withheld bool) {
 // Without this rule, a backup route into a black hole would stay, and hide the route of a node that can serve.
 //
 // Scripts: black-hole-at-backup, backup-without-listener.
-func (s *service) withdrawsFailedBackup(election handover.Election) bool {
+func (s *Controller) withdrawsFailedBackup(election handover.Election) bool {
 	return s.serving.SearchAction().Withdraw && election.NeedsEvidence()
 }
 
@@ -246,7 +246,7 @@ func (s *service) withdrawsFailedBackup(election handover.Election) bool {
 // Without this rule, the route of a failed node would draw clients that the unheard node could serve.
 //
 // Script: kept-route-yields-in-partition.
-func (s *service) leavesToUnheardNode(d *services.Decision) bool {
+func (s *Controller) leavesToUnheardNode(d *services.Decision) bool {
 	electedInVain := d.Verdict == services.Announce && s.serving.ServesNobody()
 	lastResort := d.Degraded || electedInVain
 	unheardButAble := func(c services.Candidate) bool { return !c.Alive && s.evidence.SaysAble(c.Node) }
