@@ -1,39 +1,53 @@
-package failover
+// Package holddown has the rules about hold-downs and flap damping that depend on the routes, the clients or the peers. A hold-down keeps a
+// node that has recovered from taking the service back at once. Package fitness owns its timer, and lists every reason for starting one.
+package holddown
 
 import (
 	"slices"
+	"time"
 
+	"rhid/internal/failover/contact"
+	"rhid/internal/failover/evidence"
 	"rhid/internal/failover/fitness"
+	"rhid/internal/failover/health"
+	"rhid/internal/failover/last"
+	"rhid/internal/failover/proxy"
+	"rhid/internal/failover/serving"
 	"rhid/internal/failover/timing"
+	"rhid/internal/failover/view"
 	"rhid/services"
 )
 
-// This file starts and ends the hold-down, which keeps a node that has recovered from taking the service back at once. Package fitness owns
-// the hold-down, and fitness.HoldDownReason lists every reason for starting one.
-//
 // Capability: fitness.
 
-// updateHealth passes the result of the health checks to the stages that depend on it. A hold-down starts when the checks of the service's
-// group pass again, or when a standby's preference rises because a weighted check has recovered.
-func (s *service) updateHealth() {
-	oldPenalty := s.health.Penalty
-	result := s.health.Update()
-	standbyImproved := s.health.Penalty < oldPenalty && !s.last.Act.Announcing()
-	if result.GroupRecovered || standbyImproved {
-		s.fitness.StartHoldDown(fitness.HealthImproved)
-	}
-	if s.proxy.StaysDespiteIndirectFailure(result) {
-		result.Health = services.HealthUp
-		result.Reason.Code = services.CodeHealthy
-	}
-	if s.proxy.AwaitsOtherProxies(result) {
-		return
-	}
-	s.fitness.ObserveHealth(result.Health, result.Reason)
-	s.health.Count(result.Health)
+// Keeper has the state of these rules for one service.
+type Keeper struct {
+	view     *view.Service
+	last     *last.Result
+	health   *health.Service
+	evidence *evidence.Service
+	fitness  *fitness.Service
+	contact  *contact.Tracker
+	proxy    *proxy.Monitor
+	serving  *serving.Judge
+
+	failbackAsked   bool      // An operator's fail-back is pending on this node.
+	failbackAskedAt time.Time // since when it has been pending, not counting the time in which this node was blocked
+	sharedOutage    bool      // The health check fails, and has failed on every node at once, or together with the routers.
 }
 
-// awaitsEarlierFailback decides when an operator's fail-back takes effect on this node.
+// NewKeeper returns the state of a node that has had no failure and no command.
+func NewKeeper(in *serving.Stages, judge *serving.Judge) Keeper {
+	return Keeper{
+		view: in.View, last: in.Last, health: in.Health, evidence: in.Evidence, fitness: in.Fitness, contact: in.Contact, proxy: in.Proxy,
+		serving: judge,
+	}
+}
+
+// FailbackIsPending reports whether an operator's fail-back has yet to take effect on this node.
+func (s *Keeper) FailbackIsPending() bool { return s.failbackAsked }
+
+// AwaitsEarlierFailback decides when an operator's fail-back takes effect on this node.
 //
 // The command reaches every node at about the same time. A node waits for at most Rejoin (3 s) while a peer that comes earlier in the
 // takeover order has not yet ended its own hold-down, step-down or block.
@@ -41,7 +55,7 @@ func (s *service) updateHealth() {
 // Without this rule, the second node of a site would announce before it heard that the first node is ready, and clients would move twice.
 //
 // Scripts: failback-in-order, failback-right-after-repair.
-func (s *service) awaitsEarlierFailback(asked bool) bool {
+func (s *Keeper) AwaitsEarlierFailback(asked bool) bool {
 	s.failbackAsked = asked
 	s.view.TrackSince(&s.failbackAskedAt, asked && !s.serving.IsBlocked())
 	if !asked {
@@ -61,7 +75,7 @@ func (s *service) awaitsEarlierFailback(asked bool) bool {
 	return false
 }
 
-// endHoldDownIfServing decides whether a node that is handing over because of its hold-down stays active instead.
+// EndIfServing decides whether a node that is handing over because of its hold-down stays active instead.
 //
 // A node in hold-down normally hands over, but routers may prefer this node's route even at the worst rank, and then the clients stay here.
 // If the probes of every node still arrive here after the newest route has had LSAInterval (7 s) to spread, the hold-down ends and the node
@@ -72,18 +86,18 @@ func (s *service) awaitsEarlierFailback(asked bool) bool {
 // hold-down ends.
 //
 // Script: preferred-node-keeps-its-clients.
-func (s *service) endHoldDownIfServing() {
+func (s *Keeper) EndIfServing() {
 	wait := timing.LSAInterval
 	if s.contact.KeepsRoute() {
 		wait = 0
 	}
-	heldDown := s.last.Act.Verdict == services.Hold && s.state.Code == services.CodeFailback && !s.view.DNSOnly()
+	heldDown := s.last.Act.Verdict == services.Hold && s.last.State.Code == services.CodeFailback && !s.view.DNSOnly()
 	if heldDown && s.evidence.HasAllClients(s.serving.OwnRoute(), s.view.Node.Self(), wait) {
 		s.fitness.EndHoldDownForClients()
 	}
 }
 
-// holdDownBehindUnheardAnnouncer decides whether a standby starts a hold-down when it hears an earlier node again.
+// StartBehindUnheardAnnouncer decides whether a standby starts a hold-down when it hears an earlier node again.
 //
 // This rule applies to a service with several announcers. Suppose that a2 comes before the standby b1 in the takeover order. While b1
 // cannot hear a2, a2 recovers from a fault and becomes the second announcer. Only an election at rank 0 ends a hold-down early, so a2 is
@@ -95,7 +109,7 @@ func (s *service) endHoldDownIfServing() {
 // Without this rule, b1 would replace a2 when gossip returns, and attract the clients of site b.
 //
 // Script: second-announcer-returns-unheard.
-func (s *service) holdDownBehindUnheardAnnouncer(missed []string) {
+func (s *Keeper) StartBehindUnheardAnnouncer(missed []string) {
 	earlier := s.view.EarlierNodes()
 	mayBeReplaced := func(node string) bool {
 		return slices.Contains(earlier, node) && s.view.SameScope(s.view.Node.Peer(node))
