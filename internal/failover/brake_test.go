@@ -17,7 +17,7 @@ func TestBrakeLimitsWithdrawalsInAWindow(t *testing.T) {
 	r.wantRoute("pos", worstRank)
 	r.wait(time.Second)
 	r.wantRoute("pos", noRoute)
-	r.equal("withdrawals in memory", len(r.brake.withdrawals), 1)
+	r.equal("budget after the second withdrawal", r.Inputs().Budget, 0)
 }
 
 func TestPlannedWithdrawalIsNotCounted(t *testing.T) {

@@ -53,8 +53,8 @@ func TestOneStepFailsOverEveryService(t *testing.T) {
 		}{{activePeer, services.Withdraw}, {failedPeer, services.Announce}} {
 			d.feed(d.peerSaysOfAll(step.peer))
 			for _, s := range d.ordered {
-				if s.plan.Verdict != step.want {
-					t.Fatalf("with %q, %s: %s, want %s", options, s.view.Name, s.plan.Verdict, step.want)
+				if s.last.Plan.Verdict != step.want {
+					t.Fatalf("with %q, %s: %s, want %s", options, s.view.Name, s.last.Plan.Verdict, step.want)
 				}
 			}
 		}

@@ -1,10 +1,11 @@
-package failover
+package route
 
 import (
 	"testing"
 
 	"rhid/announce"
 	"rhid/internal/config/model"
+	"rhid/internal/failover/contact"
 	"rhid/internal/failover/handover"
 	"rhid/services"
 )
@@ -33,7 +34,7 @@ func TestOnlyAPlannedChangeWaitsForTheRoutersTurns(t *testing.T) {
 		"a move that is undone":      {services.Ready, handover.Active, lowered, best, false},
 		"a guarded route comes back": {services.Ready, handover.Blocked, withdrawn, lowered, false},
 	} {
-		s := &service{route: tt.from}
+		s := &Controller{route: tt.from, contact: new(contact.Tracker)}
 		s.state.Fitness = tt.fitness
 		s.handover.State = tt.state
 		if got := s.changesInTurn(tt.to); got != tt.want {
