@@ -224,14 +224,13 @@ func (e *Engine) takeEffects() Effects {
 		e.keptLSAs = kept
 		out.KeepLSAsUntil = kept.Until
 	}
-	out.Journal = e.node.Journal
+	out.Journal = e.node.TakeJournal()
 	out.Exports = e.exports.TakeChanges()
 	out.Complete = e.undecided == 0
 	out.NextWake = e.timers.Next()
 	out.Chains, out.Awaited, out.Recount = e.forwarding.TakeEffects()
 	out.AbortDrill, out.FinishedDrill = e.drills.TakeEffects()
 	e.effects = Effects{}
-	e.node.Journal = nil
 	return out
 }
 

@@ -11,12 +11,17 @@ import (
 
 // Inputs returns the election inputs of all services as of the last Step, for what-if planning.
 func (e *Engine) Inputs() services.Inputs {
-	return e.inputs(e.node.Model.Deciding(nil), new(timing.At(e.node.Now)))
+	electing := e.node.Model.Deciding(nil)
+	states := make([]services.State, len(electing))
+	for i := range electing {
+		states[i] = e.services[electing[i].Name].last.State
+	}
+	return e.inputs(electing, states, new(timing.At(e.node.Now)))
 }
 
-// inputs collects what the election needs. The argument `query` is nil in an evaluation. A read-only query passes a clock of its own there,
-// so that it sets no timer.
-func (e *Engine) inputs(electing []services.Service, query *timing.Clock) services.Inputs {
+// inputs collects what the election needs. The argument `states` has this node's fitness for each service. The argument `query` is nil in
+// an evaluation. A read-only query passes a clock of its own there, so that it sets no timer.
+func (e *Engine) inputs(electing []services.Service, states []services.State, query *timing.Clock) services.Inputs {
 	node := &e.node
 	clock := cmp.Or(query, &e.node.Clock)
 	in := services.Inputs{
@@ -30,7 +35,7 @@ func (e *Engine) inputs(electing []services.Service, query *timing.Clock) servic
 	for i := range electing {
 		all[i] = e.services[electing[i].Name]
 		if !all[i].view.Remote {
-			own.Services[electing[i].Name] = all[i].ownInput(cmp.Or(query, &all[i].view.Clock))
+			own.Services[electing[i].Name] = all[i].ownInput(states[i], cmp.Or(query, &all[i].view.Clock))
 		}
 	}
 	in.Views = map[string]services.View{node.Self(): own}
@@ -53,7 +58,7 @@ func (e *Engine) inputs(electing []services.Service, query *timing.Clock) servic
 			Alive:    peer.Liveness == cluster.Alive,
 			Lost:     peer.Liveness == cluster.Dead,
 			Fresh:    clock.Within(peer.Since, node.SettleTimeout()),
-			Services: peerInputs(peer, all, query, e.dns.MayBeInGap(peer, clock)),
+			Services: peerInputs(peer, all, states, query, e.dns.MayBeInGap(peer, clock)),
 			Outdated: e.dns.Outdated(peer),
 		}
 	}
@@ -63,7 +68,8 @@ func (e *Engine) inputs(electing []services.Service, query *timing.Clock) servic
 // peerInputs returns a peer's states for the election. Each state has the conclusions that the peer has gossiped, and what this node has
 // concluded about the peer's route. A service without a VIP has no route to witness, so its takeover waits while the peer may be in a
 // gap of the line between the sites.
-func peerInputs(peer *cluster.NodeView, all []*service, query *timing.Clock, mayBeInGap bool) (states map[string]services.State) {
+func peerInputs(peer *cluster.NodeView, all []*service, own []services.State, query *timing.Clock, mayBeInGap bool,
+) (states map[string]services.State) {
 	for i, s := range all {
 		reported := peer.Service(s.view.Name)
 		if reported.State == (services.State{}) && !slices.Contains(s.view.Model.Conf.Order, peer.Name) {
@@ -86,7 +92,7 @@ func peerInputs(peer *cluster.NodeView, all []*service, query *timing.Clock, may
 		state.Converged = clock.Elapsed(route.ExportedSince, s.view.Node.Config().Stop.DrainTime) && !route.Pending
 		state.Overdue = s.export.Timers.Overdue(clock, peer.Name)
 		if s.contact.PeerCutOffIsOutdated(peer, &state, clock) {
-			state.Fitness = max(state.Fitness, s.state.Fitness)
+			state.Fitness = max(state.Fitness, own[i].Fitness)
 		}
 		states[s.view.Name] = state
 	}
@@ -94,8 +100,8 @@ func peerInputs(peer *cluster.NodeView, all []*service, query *timing.Clock, may
 }
 
 // ownInput adds to what this node says about itself what only this node's own election uses.
-func (s *service) ownInput(clock *timing.Clock) services.State {
-	state := s.route.Describe(s.state)
+func (s *service) ownInput(assessed services.State, clock *timing.Clock) services.State {
+	state := s.route.Describe(assessed)
 	state.Exported = state.Announcing && s.export.Summary.All
 	state.Converged = state.Exported
 	state.Overdue = s.export.Timers.Overdue(clock, s.view.Node.Self())

@@ -9,8 +9,10 @@ import (
 	"rhid/internal/api/control"
 	"rhid/internal/dns/steering"
 	"rhid/internal/failover/drill"
+	"rhid/internal/failover/retention"
 	"rhid/internal/failover/shift"
 	"rhid/internal/failover/status"
+	"rhid/internal/failover/timing"
 	"rhid/internal/failover/view"
 )
 
@@ -100,3 +102,59 @@ func (e *Engine) DrillPlanner() *drill.Planner {
 
 // RunningDrill returns the measurements so far, or nil if no drill is in progress.
 func (e *Engine) RunningDrill() *drill.Record { return e.drills.Report() }
+
+// status assembles what the stages report about the service.
+func (s *service) status(drills *drill.Runner) status.Service {
+	out := status.Service{
+		Model: s.view.Model, Remote: s.view.Remote, State: s.last.State, Plan: s.last.Plan, Act: s.last.Act, InDrill: drills.Affects(s.view.Name),
+		Outcome: s.health.Outcome, Degraded: s.health.DegradedSince, GroupFaults: s.health.GroupFaults,
+		Exported: s.export.Summary, Refusal: s.export.Refusal, Unreachable: s.evidence.UnreachableSince, Unshared: s.shift.UnsharedSince,
+		Changed: s.alarms.Changed, GroupSplit: s.alarms.GroupSplit, Short: s.alarms.Short, Redundancy: s.alarms.Redundancy,
+	}
+	out.Downtime = s.downtime.Status()
+	routeSince, routeWhy := s.route.Yielding()
+	switch since, why := s.proxy.Yielding(); {
+	case !out.Degraded.IsZero():
+	case why != "":
+		out.Degraded, out.Outcome.Detail = since, why
+	case !routeSince.IsZero():
+		out.Degraded, out.Outcome.Detail = routeSince, routeWhy
+	}
+	out.SteppedDownSince = s.alarms.SteppedDownSince
+	out.UndoneSince = s.alarms.UndoneSince
+	out.OtherProgramSince = s.alarms.OtherProgramSince
+	out.ClientsSince = s.alarms.ClientsSince
+	out.LANFaultAt = s.alarms.LANFaultAt
+	out.PartialLoss = s.alarms.PartialLoss
+	out.BehindProxy = s.alarms.BehindProxy
+	out.NoActiveServersSince = s.alarms.NoActiveServersSince
+	out.Tried = s.evidence.TriedPlaces()
+	out.NeverReached = s.evidence.NeverReached()
+	out.PathFilter = s.evidence.PathFilter()
+	_, out.SpotChecks = s.serving.Evidence()
+	out.FilteredSince = s.alarms.FilteredSince
+	out.RefusedSince = s.alarms.RefusedSince
+	out.StillNeeded = s.alarms.StillNeeded
+	out.StillNeededSince = s.alarms.StillNeededSince
+	out.Connections, out.Chain = s.retention.Status()
+	return out
+}
+
+// unstableLines returns the lines whose latest series has had three gaps.
+func (e *Engine) unstableLines() (lines []status.Line) {
+	const gaps = 3
+	for _, site := range slices.Sorted(maps.Keys(e.network.Lines)) {
+		if line := e.network.Lines[site]; line.Gaps >= gaps {
+			lines = append(lines, status.Line{Site: site, Since: line.FirstAt, Until: line.ReturnedAt.Add(timing.GapMemory)})
+		}
+	}
+	return lines
+}
+
+// ForwardingSkips returns, for some TCP ports, the nodes in the last Effects.Chains to which that port's packets must not be forwarded.
+// Unlike Effects.Chains, these exceptions are not stored across a restart.
+func (e *Engine) ForwardingSkips() retention.Skips { return e.forwarding.Skips() }
+
+// ForwardingIsAtRest reports whether no move is under way, and no connection depends on the tunnel by which `keep_connections` forwards
+// packets between nodes.
+func (e *Engine) ForwardingIsAtRest() bool { return e.forwarding.IsAtRest() }

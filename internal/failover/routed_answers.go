@@ -29,7 +29,7 @@ type troubles struct {
 
 func (e *Engine) trackTroubles(s *service) {
 	current := troubles{
-		unable:     s.state.Fitness <= services.Stuck || s.serving.AcceptsLoss(),
+		unable:     s.last.State.Fitness <= services.Stuck || s.serving.AcceptsLoss(),
 		probesLost: s.evidence.HasLostProbes(),
 	}
 	if current != s.troubles {

@@ -254,3 +254,9 @@ func (v *vip) hasServedPort() bool {
 	}
 	return false
 }
+
+// DoubtService drops the conclusions that the clients are served, and that the service must stay.
+func (d *Decision) DoubtService() {
+	d.Stays = false
+	d.Serves = false
+}

@@ -173,7 +173,7 @@ func (s *Controller) UndoFailedMove(commanded bool) {
 		s.term.Advance(term.UndidMove, s.HighestTerm())
 	}
 	if s.last.State.Fitness < services.Trial {
-		undo.From = ""
+		undo.Cancel()
 	}
 }
 

@@ -55,3 +55,6 @@ func (u *Undo) successorStillFails(v *view.Service) bool {
 	}
 	return successor.Liveness != cluster.Alive || successor.Service(v.Name).Fitness <= services.Stuck
 }
+
+// Cancel ends the attempt to take the service back.
+func (u *Undo) Cancel() { u.From = "" }

@@ -207,9 +207,7 @@ func (s *Judge) UpdateWatch() map[netip.Prefix]clientwatch.Request {
 func (s *Judge) blameRouters(e *search.Evidence) {
 	e.Fault = search.Fault{}
 	e.Unreached = ""
-	d := &s.clients.decision
 	if s.evidence.HasLoss() || s.evidence.HasUnheardLoss() || s.contact.RouterIsLost() {
-		d.Stays = false
-		d.Serves = false
+		s.clients.decision.DoubtService()
 	}
 }

@@ -10,11 +10,10 @@ import (
 	"rhid/internal/failover/override"
 	"rhid/internal/failover/search"
 	"rhid/internal/failover/serving"
-	"rhid/internal/failover/timing"
 	"rhid/services"
 )
 
-// This file has the first half of an evaluation: from what has been observed to this node's input to the election.
+// This file has the first phase of an evaluation: from what has been observed to this node's input to the election.
 
 // surroundings is what a service needs to know about the rest of the node.
 type surroundings struct {
@@ -25,12 +24,11 @@ type surroundings struct {
 	clientWatch bool            // see Options.ClientWatch
 }
 
-// observe runs the steps before the election, and leaves their result in s.state.
+// assess runs the steps before the election, and returns this node's input to it.
 //
-// Each step sees the results of the steps above it. What a step reads from a later step, such as s.state, s.last.Plan, s.last.Act or the clients'
-// decision, is from the previous evaluation.
-func (s *service) observe(shared *surroundings) {
-	s.view.Clock = timing.At(s.view.Node.Now)
+// Each step sees the results of the steps above it. It sees those of a later step only in s.last, which is the previous evaluation's.
+func (s *service) assess(shared *surroundings) services.State {
+	s.view.BeginEvaluation()
 
 	// 1. Record which peers have a route. Nothing more is needed if this node is no candidate for the service.
 	exported, missed := s.evidence.TrackPeers()
@@ -38,7 +36,7 @@ func (s *service) observe(shared *surroundings) {
 		s.export.Timers.Reset(peer) // Even if its route is late, the peer has shown that it can export.
 	}
 	if s.view.Remote {
-		return
+		return services.State{}
 	}
 
 	// 2. Record whether this node's own route is in the routers.
@@ -66,7 +64,9 @@ func (s *service) observe(shared *surroundings) {
 
 	// 7. Evaluate the standby probes, compare lost probes with the clients' traffic, and conclude whether to step down or to try a backup
 	// route.
-	s.serving.Update(&serving.Input{Asked: asked, Repairs: shared.repairs, CanWatch: shared.clientWatch, Retains: s.retention.WatchesClients()})
+	s.serving.Update(&serving.Input{
+		Asked: asked, Repairs: shared.repairs, CanWatch: shared.clientWatch, Retains: s.retention.WatchesClients(),
+	})
 
 	// 8. Take the service back if the successor has stepped down.
 	s.route.UndoFailedMove(asked.Move)
@@ -79,7 +79,7 @@ func (s *service) observe(shared *surroundings) {
 	}
 
 	// 10. Turn all these conclusions into one fitness.
-	s.updateFitness(network, shared)
+	return s.updateFitness(network, shared)
 }
 
 // updateExport finds out whether the routers have this node's routes. On a new sign that a router does not use a route, this node probes
@@ -121,8 +121,8 @@ func (s *service) applyCommands() override.Requests {
 	return asked
 }
 
-// updateFitness sets s.state. fitness.applyLimits says how far each conclusion lowers the fitness.
-func (s *service) updateFitness(network evidence.Summary, shared *surroundings) {
+// updateFitness returns this node's input to the election. fitness.applyLimits says how far each conclusion lowers the fitness.
+func (s *service) updateFitness(network evidence.Summary, shared *surroundings) services.State {
 	term, _ := s.route.Term()
 	shift := s.last.Plan.Shift
 	exit := s.proxy.ExitedProxy()
@@ -174,7 +174,7 @@ func (s *service) updateFitness(network evidence.Summary, shared *surroundings) 
 	s.colocation.Describe(&state, in.Export.Overdue)
 	state.Retrying = s.export.Retrying
 	s.route.DescribeTerm(&state)
-	s.state = state
+	return state
 }
 
 // updateHealth passes the result of the health checks to the stages that depend on it. A hold-down starts when the checks of the service's
