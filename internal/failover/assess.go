@@ -103,9 +103,16 @@ func (s *service) applyCommands() override.Requests {
 		s.route.RequestWithdrawal(s.view.Now)
 	}
 	// A hold-down follows what is forgotten here, and the next evaluation ends it. A request may stay open for long, so only a new one clears
-	// the record of attempts.
-	wasRuledOut := asked.Failback && asked.Move && s.evidence.ForgetAttempts()
-	wasUnsteady := asked.Failback && s.evidence.ForgetSeries()
+	// the record of tried places.
+	var wasRuledOut, wasUnsteady bool
+	if asked.Failback && asked.Move {
+		wasRuledOut = s.evidence.Tried().Forget()
+		s.evidence.ForgetCutOffs()
+	}
+	if asked.Failback {
+		hadUnsteadyRoute, hadUnsteadyServers := s.route.ForgetDiversions(), s.proxy.ForgetServerLosses()
+		wasUnsteady = hadUnsteadyRoute || hadUnsteadyServers
+	}
 	if s.holdDown.AwaitsEarlierFailback(asked.Failback) || wasUnsteady || wasRuledOut {
 		asked.Failback = false
 	}
@@ -146,7 +153,7 @@ func (s *service) updateFitness(network evidence.Summary, shared *surroundings) 
 		ProxyExited:       exit.Code != "",
 		PeerReplacesProxy: s.proxy.LeavesClientsToPeer(),
 		Blocked:           s.serving.IsBlocked(),
-		RuledOut:          s.evidence.IsRuledOut(),
+		RuledOut:          s.evidence.Tried().IsRuledOut(),
 		GivesWay:          s.givesWayToLastResort(),
 		Listens:           s.contact.Listens(),
 		SharedFailure:     s.holdDown.SharesFailure() || s.proxy.FailsWithoutClients(),

@@ -128,7 +128,7 @@ func (s *service) status(drills *drill.Runner) status.Service {
 	out.PartialLoss = s.alarms.PartialLoss
 	out.BehindProxy = s.alarms.BehindProxy
 	out.NoActiveServersSince = s.alarms.NoActiveServersSince
-	out.Tried = s.evidence.TriedPlaces()
+	out.Tried = s.evidence.Tried().Places()
 	out.NeverReached = s.evidence.NeverReached()
 	out.PathFilter = s.evidence.PathFilter()
 	_, out.SpotChecks = s.serving.Evidence()

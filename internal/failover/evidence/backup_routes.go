@@ -41,7 +41,7 @@ func (s *Service) vipForBackup(othersFirst bool) netip.Prefix {
 func (s *Service) onlyOtherSitesReach(vip netip.Prefix) bool {
 	reached := false
 	for peer := range s.view.Node.LivePeers {
-		if theirs, _ := s.reportOf(peer, vip); len(theirs.Nodes) > 0 {
+		if theirs, _ := s.ReportOf(peer, vip); len(theirs.Nodes) > 0 {
 			if !s.view.Node.IsRemote(peer.Name) {
 				return false
 			}
@@ -63,7 +63,7 @@ func (s *Service) onlyOtherSitesReach(vip netip.Prefix) bool {
 func (s *Service) backupHidesLoss(vip netip.Prefix) bool {
 	peerIsBackup := false
 	for peer := range s.view.Node.LivePeers {
-		theirs, known := s.reportOf(peer, vip)
+		theirs, known := s.ReportOf(peer, vip)
 		if slices.Contains(theirs.Nodes, s.self()) {
 			return false
 		}
@@ -174,7 +174,7 @@ func (s *Service) siteReaches(announcer *cluster.NodeView, vip netip.Prefix) boo
 		if peer.Site != announcer.Site {
 			continue
 		}
-		theirs, known := s.reportOf(peer, vip)
+		theirs, known := s.ReportOf(peer, vip)
 		reaches := slices.Contains(theirs.Nodes, announcer.Name) && !theirs.Lost()
 		switch {
 		case peer == announcer:

@@ -172,7 +172,7 @@ func countPorts(evidence []cluster.ClientEvidence, vip netip.Prefix, verdict clu
 // node's own probes show no loss that counts as evidence.
 func (s *Service) LacksObserver(vip netip.Prefix) bool {
 	for peer := range s.view.Node.LivePeers {
-		if _, known := s.reportOf(peer, vip); known {
+		if _, known := s.ReportOf(peer, vip); known {
 			return false
 		}
 	}

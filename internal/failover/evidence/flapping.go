@@ -3,6 +3,7 @@ package evidence
 import (
 	"net/netip"
 	"slices"
+	"time"
 
 	"rhid/cluster"
 	"rhid/internal/api/control"
@@ -79,9 +80,9 @@ func (j judge) recordBriefLosses(vip netip.Prefix, isLost bool) {
 	}
 	switch {
 	case isLost && (j.lossVerdicts[vip].isFrequent || recursElsewhere):
-		j.recordSign(control.SignBriefLosses, j.path(vip).LastReached...)
+		j.tried.Add(control.SignBriefLosses, j.path(vip).LastReached...)
 	case recursElsewhere && j.own.SteppedDown && j.own.Act.Announcing():
-		j.recordSign(control.SignBriefLosses, j.self())
+		j.tried.Add(control.SignBriefLosses, j.self())
 	}
 }
 
@@ -117,12 +118,12 @@ func (s *Service) hasSitePeer(node string) bool {
 	})
 }
 
-// mayMoveForRecurrence applies mayMoveFor to a loss that recurs. No move helps while this LAN's routers keep failing; LANKeepsFailing
+// mayMoveForRecurrence applies tried.MayMoveFor to a loss that recurs. No move helps while this LAN's routers keep failing; LANKeepsFailing
 // decides then.
 func (s *Service) mayMoveForRecurrence(vip netip.Prefix) bool {
 	announcers := s.path(vip).LastReached
 	blamesLAN := s.lanGaps.Reach(&s.view.Clock, suspectLANGaps*s.lossTime())
-	return !blamesLAN && s.mayMoveFor(control.SignBriefLosses, announcers, s.successorsOf(announcers...))
+	return !blamesLAN && s.tried.MayMoveFor(control.SignBriefLosses, announcers, s.tried.SuccessorsOf(announcers...))
 }
 
 // hasFrequentLANGaps reports whether the failures of this LAN's routers have added up to a standby's limit.
@@ -133,7 +134,7 @@ func (s *Service) hasFrequentLANGaps() bool {
 // sitePeerReachesItself reports whether the routers of this site return an announcer's path probes of a VIP to that announcer.
 func (s *Service) sitePeerReachesItself(vip netip.Prefix) bool {
 	return slices.ContainsFunc(s.view.Announcers(), func(peer *cluster.NodeView) bool {
-		theirs, _ := s.reportOf(peer, vip)
+		theirs, _ := s.ReportOf(peer, vip)
 		return peer.Liveness == cluster.Alive && s.countsAsSitePeer(peer.Name) && slices.Contains(theirs.Nodes, peer.Name)
 	})
 }
@@ -150,7 +151,7 @@ func (s *Service) hasFrequentLosses() bool {
 // LANKeepsFailing decides when a node treats its routers as lost because they fail repeatedly, each time too briefly for RouterStalled.
 //
 // The node adds up the durations of the routers' failures. An announcer treats its routers as lost when the sum reaches five times
-// loss_time (10 s), for as long as mayMoveFor allows a move to another site. A standby does so one loss_time earlier, so that it is not
+// loss_time (10 s), for as long as tried.MayMoveFor allows a move to another site. A standby does so one loss_time earlier, so that it is not
 // elected in the announcer's place. The sum is cleared after GapMemory (30 s) without a failure, and when clients connect during a failure,
 // which shows that only probes are dropped. Routers that work part of the time are better than no service, so a standby uses its routers
 // again in two cases: the service has stayed unreachable for twice loss_time, or the standby has no path to any announcer even between the
@@ -161,7 +162,13 @@ func (s *Service) hasFrequentLosses() bool {
 //
 // Scripts: gateway-flaps, gateway-gaps-are-forgotten, lan-routes-flap, router-stalls-repeatedly, gateway-filter-flaps,
 // flapping-filter-keeps-no-standby-out.
-func (s *Service) LANKeepsFailing(givenUp bool, own *clients.Decision) bool {
+func (s *Service) LANKeepsFailing(givenUp bool) bool {
+	isBackup := s.view.Reported(s.self()).Backup
+	return s.lanGapsReachLimit(givenUp) && !isBackup && s.tried.MayLeaveSiteFor(control.SignUnsteadyRouters)
+}
+
+// TrackLANGaps adds up the failures of this LAN's routers. The argument givenUp says that this node treats its routers as lost already.
+func (s *Service) TrackLANGaps(givenUp bool, own *clients.Decision) {
 	isOut := slices.ContainsFunc(s.view.VIPs(), func(vip netip.Prefix) bool { return s.isInLANGap(vip, givenUp, own) })
 	s.isInLANGapNow = isOut
 	hadGaps := s.lanGaps.HasAny()
@@ -174,17 +181,17 @@ func (s *Service) LANKeepsFailing(givenUp bool, own *clients.Decision) bool {
 	if s.view.Elapsed(s.servedInGapSince, timing.RecoveryNoticed) {
 		s.lanGaps.Forget()
 	}
-	isStandby := s.facts.AnnouncingSince.IsZero()
+	if s.lanGapsReachLimit(givenUp) {
+		s.tried.Add(control.SignUnsteadyRouters, s.announcersThatFailThisLAN()...)
+	}
+}
+
+func (s *Service) lanGapsReachLimit(givenUp bool) bool {
 	limit := announcerLANGaps * s.lossTime()
-	if isStandby || givenUp {
+	if isStandby := s.facts.AnnouncingSince.IsZero(); isStandby || givenUp {
 		limit = standbyLANGaps * s.lossTime()
 	}
-	keepsFailing := s.lanGaps.Reach(&s.view.Clock, limit)
-	if keepsFailing {
-		s.recordSign(control.SignUnsteadyRouters, s.announcersThatFailThisLAN()...)
-	}
-	isBackup := s.view.Reported(s.self()).Backup
-	return keepsFailing && !isBackup && s.mayLeaveSiteFor(control.SignUnsteadyRouters)
+	return s.lanGaps.Reach(&s.view.Clock, limit)
 }
 
 // IsNeededBetweenGaps reports whether this LAN keeps failing, every candidate is heard, and the other site's announcers have given up.
@@ -216,13 +223,7 @@ func (s *Service) announcersThatFailThisLAN() (nodes []string) {
 	return nodes
 }
 
-// mayLeaveSiteFor applies mayMoveFor to a sign that all nodes of this site share.
-func (s *Service) mayLeaveSiteFor(sign control.Sign) bool {
-	site := slices.DeleteFunc(slices.Clone(s.view.Model.Conf.Order), s.view.Node.IsRemote)
-	return s.mayMoveFor(sign, site, s.successorsOf(site...))
-}
-
-// LANFails reports whether this LAN's routers seemed to fail at the last call of LANKeepsFailing.
+// LANFails reports whether this LAN's routers seemed to fail at the last call of TrackLANGaps.
 func (s *Service) LANFails() bool { return s.isInLANGapNow }
 
 // isInLANGap reports whether a VIP fails now because of this LAN: the gateway forwards nothing, the OSPF routes are missing, or the router
@@ -248,16 +249,19 @@ func (s *Service) isCutOffFromAnnouncers() bool {
 	return len(announcers) > 0 && !slices.ContainsFunc(announcers, mayBeReached)
 }
 
-// ForgetSeries takes an operator's word that the servers and the route are steady again. It reports whether this node had given way for
-// them. Servers that are lost now are not forgotten.
-func (s *Service) ForgetSeries() (gaveWay bool) {
-	if s.diversions.count >= diversionLimit {
-		s.diversions = diversions{}
-		gaveWay = true
-	}
-	if s.servers.givesWay && !s.servers.lasts {
-		s.servers = serverLosses{}
-		gaveWay = true
-	}
-	return gaveWay
+// longestGap is how long gossip or probes may stay away because of one brief failure of the routers.
+func (s *Service) longestGap() time.Duration { return s.stallTime() + timing.Rejoin }
+
+// ForgetCutOffs takes an operator's word that the line between the sites is steady.
+func (s *Service) ForgetCutOffs() { s.cutOffs = cutOffs{} }
+
+// LANWasUnsteady reports whether this LAN's routers have failed lately, or its routes have changed.
+func (s *Service) LANWasUnsteady() bool {
+	return s.lanGaps.HasAny() || slices.ContainsFunc(s.view.VIPs(), s.lanRoutesChangedLately)
+}
+
+// LineWasUnsteady reports whether the line to a node's site has been silent within GapMemory.
+func (s *Service) LineWasUnsteady(node string) bool {
+	line := s.net.Lines[s.view.Node.SiteOf(node)]
+	return line.WasSilentAfter(s.view.Now.Add(-timing.GapMemory))
 }

@@ -8,6 +8,7 @@ import (
 	"rhid/cluster"
 	"rhid/internal/failover/observed"
 	"rhid/internal/failover/timing"
+	"rhid/internal/failover/tried"
 	"rhid/services"
 )
 
@@ -68,7 +69,7 @@ func (j judge) judgeGateway(vip netip.Prefix) {
 // site must still answer this node's probes, because its gossip may have been lost together with the gateway.
 func (s *Service) otherSiteConnectsHere(vip netip.Prefix) bool {
 	for peer := range s.view.Node.LivePeers {
-		theirs, _ := s.reportOf(peer, vip)
+		theirs, _ := s.ReportOf(peer, vip)
 		arrivesHere := len(theirs.Nodes) > 0 && !slices.ContainsFunc(theirs.Nodes, s.view.Node.IsRemote)
 		isCurrent := s.net.ProbesOf(peer.Name).Answers
 		if s.view.Node.IsRemote(peer.Name) && theirs.Service == cluster.ServiceVerified && arrivesHere && isCurrent {
@@ -97,8 +98,8 @@ func (j judge) isTriedDespiteGateway(verdict *gatewayVerdict) bool {
 	for peer := range j.view.Node.Peers {
 		state := j.view.PeerState(peer.Name)
 		isUnheardButAble := peer.Liveness != cluster.Alive && j.SaysAble(peer.Name)
-		anyIsFit = anyIsFit || isFit(&state.State) || isUnheardButAble
-		fitNodeAnnounces = fitNodeAnnounces || (isFit(&state.State) && state.IsExported())
+		anyIsFit = anyIsFit || tried.IsFit(&state.State) || isUnheardButAble
+		fitNodeAnnounces = fitNodeAnnounces || (tried.IsFit(&state.State) && state.IsExported())
 		isEarlier := slices.Index(order, peer.Name) < slices.Index(order, j.self())
 		if isEarlier && state.Code == services.CodeNoRouter && !state.Announcing {
 			wait += timing.HoldDownStagger

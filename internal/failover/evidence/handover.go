@@ -104,7 +104,7 @@ func (s *Service) describeVIP(vip netip.Prefix, successors []*cluster.NodeView) 
 func (s *Service) peersThatLost(vip netip.Prefix) (peers []string) {
 	serves := func(node string) bool { return s.view.PeerState(node).Serving }
 	for peer := range s.view.Node.LivePeers {
-		theirs, known := s.reportOf(peer, vip)
+		theirs, known := s.ReportOf(peer, vip)
 		onlyFiltered := theirs.SoleObserver || slices.ContainsFunc(theirs.Nodes, serves)
 		stillRouted := theirs.Reflected && theirs.Port == 0
 		if known && theirs.Lost() && !onlyFiltered && !stillRouted {
@@ -162,7 +162,7 @@ func (s *Service) justWentSilent(peer *cluster.NodeView) bool {
 // probesArrive reports whether one node's path probes arrive at another, for every VIP that is known to answer them.
 func (s *Service) probesArrive(from, at *cluster.NodeView) bool {
 	for _, vip := range s.view.VIPs() {
-		theirs, _ := s.reportOf(from, vip)
+		theirs, _ := s.ReportOf(from, vip)
 		if s.path(vip).EverAnswered && !slices.Contains(theirs.Nodes, at.Name) {
 			return false
 		}

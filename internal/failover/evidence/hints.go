@@ -34,12 +34,10 @@ type hint struct {
 }
 
 func (s *Service) verdictOn(node string) *peerVerdict {
-	verdict := s.peerVerdicts[node]
-	if verdict == nil {
-		verdict = new(peerVerdict)
-		s.peerVerdicts[node] = verdict
+	if verdict := s.peerVerdicts[node]; verdict != nil {
+		return verdict
 	}
-	return verdict
+	return new(peerVerdict) // TrackPeers has not seen that node.
 }
 
 // PeerRoute is this node's conclusion about a peer's route, for the election.

@@ -38,7 +38,7 @@ func (s *Service) UpdateReverseProbes(announcing bool) (changed map[netip.Prefix
 		var routers []netip.Addr
 		for peer := range s.view.Node.LivePeers {
 			if announcing && s.HasLoss() && !s.countsAsSitePeer(peer.Name) {
-				theirs, _ := s.reportOf(peer, vip)
+				theirs, _ := s.ReportOf(peer, vip)
 				routers = append(routers, theirs.Routers...)
 			}
 		}
@@ -73,7 +73,7 @@ func (s *Service) routedFrom(vip netip.Prefix) []netip.Addr {
 		return path.RoutedFrom
 	}
 	for peer := range s.view.Node.LivePeers {
-		theirs, _ := s.reportOf(peer, vip)
+		theirs, _ := s.ReportOf(peer, vip)
 		if (!theirs.Lost() || theirs.Filtered) && slices.Contains(theirs.Nodes, s.self()) {
 			return path.RoutedFrom
 		}
@@ -108,7 +108,7 @@ func (s *Service) announcersHearAllRouters(vip netip.Prefix) bool {
 	routers := s.path(vip).Routers
 	for _, router := range routers {
 		hears := func(peer *cluster.NodeView) bool {
-			theirs, _ := s.reportOf(peer, vip)
+			theirs, _ := s.ReportOf(peer, vip)
 			return slices.Contains(theirs.RoutedFrom, router)
 		}
 		if !slices.ContainsFunc(s.view.Announcers(), hears) {

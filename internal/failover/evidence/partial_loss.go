@@ -10,6 +10,7 @@ import (
 	"rhid/internal/failover/flowloss"
 	"rhid/internal/failover/search"
 	"rhid/internal/failover/timing"
+	"rhid/internal/failover/tried"
 	"rhid/internal/pathprobe"
 	"rhid/services"
 )
@@ -52,7 +53,7 @@ func (j judge) judgePartialLoss() {
 		}
 		elsewhere := reports.Worst(func(l flowloss.Loss) bool { return l.Node != j.self() })
 		if elsewhere.Place == flowloss.AtServer && !j.own.Act.Announcing() {
-			j.recordSign(control.SignLostFlows, elsewhere.Node)
+			j.tried.Add(control.SignLostFlows, elsewhere.Node)
 		}
 		failsElsewhere = failsElsewhere || elsewhere.Place == flowloss.AtServer
 		verdict.hasLossyLink = verdict.hasLossyLink || reports.HasLossyLink(j.self())
@@ -62,12 +63,12 @@ func (j judge) judgePartialLoss() {
 	verdict.isSoleObserver = j.view.Elapsed(verdict.soleObserverSince, timing.PartialLossLasts)
 	j.view.TrackSince(&verdict.hereSince, verdict.here.Place.SinglesOutServer())
 	if verdict.here.Place == flowloss.AtServer {
-		j.recordSign(control.SignLostFlows, j.self())
+		j.tried.Add(control.SignLostFlows, j.self())
 	}
 	if verdict.isReported {
 		for _, node := range j.view.Exporters() {
 			if j.view.Reported(node).ConntrackFull && (node == j.self() || !j.own.Act.Announcing()) {
-				j.recordSign(control.SignConntrackFull, node)
+				j.tried.Add(control.SignConntrackFull, node)
 			}
 		}
 	}
@@ -86,7 +87,7 @@ func (s *Service) flowReports(yield func(netip.Prefix, flowloss.Reports) bool) {
 // PartialFault decides whether the active node steps down for failing a share of its clients.
 //
 // The nodes measure the loss with surveys, which probe many flows. The active node steps down if the surveys show that it is the cause: its
-// own link loses flows, its conntrack table is full, or every node that probes it loses flows, including a site peer. mayMoveFor must
+// own link loses flows, its conntrack table is full, or every node that probes it loses flows, including a site peer. tried.MayMoveFor must
 // allow the move. The step-down waits until every fit node has surveyed its own link, for at most SurveyWait (2.5 s).
 //
 // The argument hasListeners is true if this host itself answers the SYNs. Otherwise a dead server behind DNAT may be losing the flows.
@@ -102,24 +103,26 @@ func (s *Service) PartialFault(own *Own, hasListeners bool) (fault search.Fault,
 	}
 	mayBeOtherRoute := s.view.HasUnheardCandidate() || s.view.Within(judge{s, own}.newestRoute(), s.settleTime())
 	isUncertain := place == flowloss.AtServer && (mayBeOtherRoute || !hasListeners)
-	successors := s.successorsOf(s.self())
+	successors := s.tried.SuccessorsOf(s.self())
 	allHaveSurveyed := !slices.ContainsFunc(successors, owesSurvey)
 	allHaveSurveyed = allHaveSurveyed && (place != flowloss.AtServer || slices.ContainsFunc(s.view.Reported(s.self()).Paths, isSurveyed))
 	awaitsSurveys := !allHaveSurveyed && s.view.Within(verdict.hereSince, timing.SurveyWait)
 	// A loss on a link is not recorded as a sign, because each node has its own link.
 	signs := map[flowloss.Place]control.Sign{flowloss.Conntrack: control.SignConntrackFull, flowloss.AtServer: control.SignLostFlows}
-	if isUncertain || awaitsSurveys || !s.mayMoveFor(signs[place], []string{s.self()}, successors) {
+	if isUncertain || awaitsSurveys || !s.tried.MayMoveFor(signs[place], []string{s.self()}, successors) {
 		return fault, false
-	}
-	if !own.SteppedDown {
-		verdict.stepDownPlace = place
-		verdict.hasFollowed = false
 	}
 	return search.Fault{Reason: verdict.here.String(), Arrived: place != flowloss.OnLink}, true
 }
 
+// RecordPartialFault notes where the flows were lost for which this node is about to step down, so that it can see their repair.
+func (s *Service) RecordPartialFault() {
+	s.partialLoss.stepDownPlace = s.partialLoss.here.Place
+	s.partialLoss.hasFollowed = false
+}
+
 // owesSurvey reports whether a fit node has yet to finish its survey.
-func owesSurvey(next successor) bool {
+func owesSurvey(next tried.Successor) bool {
 	return next.Fitness >= services.Trial && !slices.ContainsFunc(next.Paths, isSurveyed)
 }
 

@@ -80,16 +80,16 @@ func (s *Service) allReports(vip netip.Prefix) iter.Seq2[string, cluster.Path] {
 			return
 		}
 		for peer := range s.view.Node.LivePeers {
-			if theirs, known := s.reportOf(peer, vip); known && !yield(peer.Name, theirs) {
+			if theirs, known := s.ReportOf(peer, vip); known && !yield(peer.Name, theirs) {
 				return
 			}
 		}
 	}
 }
 
-// reportOf returns a peer's report on a VIP, and whether there is one. A report is ignored if a route from outside the cluster explains its
+// ReportOf returns a peer's report on a VIP, and whether there is one. A report is ignored if a route from outside the cluster explains its
 // loss.
-func (s *Service) reportOf(peer *cluster.NodeView, vip netip.Prefix) (cluster.Path, bool) {
+func (s *Service) ReportOf(peer *cluster.NodeView, vip netip.Prefix) (cluster.Path, bool) {
 	report, known := peer.Service(s.view.Name).PathTo(vip)
 	if s.isDivertedToo(&report) {
 		return cluster.Path{}, false
@@ -103,7 +103,7 @@ func (s *Service) anySitePeerReports(vip netip.Prefix, match func(report cluster
 		if s.view.Node.IsRemote(peer.Name) {
 			continue
 		}
-		if theirs, known := s.reportOf(peer, vip); known && match(theirs, peer.Name) {
+		if theirs, known := s.ReportOf(peer, vip); known && match(theirs, peer.Name) {
 			return true
 		}
 	}

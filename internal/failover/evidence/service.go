@@ -11,6 +11,7 @@ import (
 	"rhid/internal/failover/observed"
 	"rhid/internal/failover/status"
 	"rhid/internal/failover/timing"
+	"rhid/internal/failover/tried"
 	"rhid/internal/failover/view"
 	"rhid/internal/pathprobe"
 	"rhid/services"
@@ -23,7 +24,7 @@ type Service struct {
 
 	view  *view.Service
 	net   *observed.Network
-	facts observed.Service
+	facts *observed.Service
 
 	peerVerdicts map[string]*peerVerdict
 	arrivals     arrivalVerdict
@@ -31,14 +32,8 @@ type Service struct {
 	losses       lossTally
 	partialLoss  partialLossVerdict
 
-	attempts          []attempt
-	attemptsCheckedAt time.Time // the last call of endAttempts
-
-	servers    serverLosses
-	diversions diversions
-	cutOffs    cutOffs
-
-	lacksServersSince time.Time // since when another node has had servers for more backends than this one
+	tried   *tried.Record
+	cutOffs cutOffs
 
 	lanFault         cluster.LANFault
 	lanGaps          timing.Gaps
@@ -80,9 +75,8 @@ type judge struct {
 
 // NewService returns a service of which nothing is known.
 func NewService(v *view.Service, net *observed.Network) Service {
-	return Service{
-		view: v, net: net, facts: observed.NewService(v, net), peerVerdicts: map[string]*peerVerdict{},
-	}
+	facts := new(observed.NewService(v, net))
+	return Service{view: v, net: net, facts: facts, tried: tried.NewRecord(v, facts), peerVerdicts: map[string]*peerVerdict{}}
 }
 
 // Paths has the facts and conclusions about VIPs. They are kept across a reload, even one that moves a VIP to another service.
@@ -146,6 +140,11 @@ func (s *Service) RoutesChanged() { s.facts.RoutesChanged() }
 // TrackPeers records what the peers report. It returns the peers whose route has just been exported, and the peers that are heard again and
 // have begun to announce meanwhile.
 func (s *Service) TrackPeers() (exported, missed []string) {
+	for peer := range s.view.Node.Peers {
+		if s.peerVerdicts[peer.Name] == nil {
+			s.peerVerdicts[peer.Name] = new(peerVerdict)
+		}
+	}
 	exported, missed = s.facts.TrackPeers()
 	for _, node := range missed {
 		s.verdictOn(node).hint = hint{} // The hint was about the peer's earlier route.
@@ -182,8 +181,7 @@ func (s *Service) Update(own *Own) Summary {
 	j.judgeSYNProxy() // step 2
 	s.facts.LearnPortHistory(own.Act.Verdict == services.Announce)
 
-	s.trackIndirectFailures()
-	s.endAttempts()
+	s.tried.Update()
 	for _, vip := range s.view.VIPs() {
 		j.judgeVIP(vip) // step 3
 	}
@@ -209,7 +207,10 @@ func (s *Service) Update(own *Own) Summary {
 }
 
 // Facts returns what has been observed, without any conclusion.
-func (s *Service) Facts() *observed.Service { return &s.facts }
+func (s *Service) Facts() *observed.Service { return s.facts }
+
+// Tried returns the record of the places that have been tried for an indirect sign.
+func (s *Service) Tried() *tried.Record { return s.tried }
 
 func (s *Service) path(vip netip.Prefix) *observed.Path { return s.facts.Paths[vip] }
 

@@ -8,6 +8,7 @@ import (
 	"rhid/internal/api/control"
 	"rhid/internal/failover/clients"
 	"rhid/internal/failover/readiness"
+	"rhid/internal/failover/tried"
 	"rhid/services"
 )
 
@@ -19,7 +20,7 @@ import (
 // describeStandbys reports, for each port, whether the nodes that could take over would accept its clients.
 func (s *Service) describeStandbys() (known clients.Standbys) {
 	successors, areFit := s.possibleSuccessors()
-	if s.ConntrackIsFull() && s.hasRunOutOfPlaces(control.SignConntrackFull) {
+	if s.ConntrackIsFull() && s.tried.HasRunOutOfPlaces(control.SignConntrackFull) {
 		// The load would fill the next node's table too. The standby probes cannot show that, because a standby has no load.
 		return clients.Standbys{NoneAccepts: readiness.PortsOf(s.view.Model.Conf)}
 	}
@@ -36,7 +37,7 @@ func (s *Service) describeStandbys() (known clients.Standbys) {
 				closed++
 			case finding == cluster.StandbyDrops, finding == cluster.StandbyNoListener:
 				dropping++
-			case finding == cluster.StandbyAccepts && isFit(&state.State):
+			case finding == cluster.StandbyAccepts && tried.IsFit(&state.State):
 				known.OneAccepts = append(known.OneAccepts, port)
 			}
 		}
@@ -56,7 +57,7 @@ func (s *Service) possibleSuccessors() (states []cluster.ServiceState, areFit bo
 	var fit, steppedDown []cluster.ServiceState
 	for peer := range s.view.Node.LivePeers {
 		switch state := peer.Service(s.view.Name); {
-		case isFit(&state.State), state.Code == services.CodeNoListener:
+		case tried.IsFit(&state.State), state.Code == services.CodeNoListener:
 			fit = append(fit, state)
 		case state.Code == services.CodeSteppedDown:
 			steppedDown = append(steppedDown, state)
@@ -79,7 +80,7 @@ func (s *Service) possibleSuccessors() (states []cluster.ServiceState, areFit bo
 func (s *Service) reachesNodeThatStays(vip netip.Prefix) bool {
 	return slices.ContainsFunc(s.path(vip).Nodes, func(node string) bool {
 		state := s.view.PeerState(node)
-		isUnjudged := state.Handover == cluster.HandoverNone && isFit(&state.State) && !state.LastAttempt().Tried
+		isUnjudged := state.Handover == cluster.HandoverNone && tried.IsFit(&state.State) && !state.LastAttempt().Tried
 		return isUnjudged && len(state.NoListener) == 0 && countPorts(state.Clients, vip, cluster.ClientsFailing) > 0
 	})
 }

@@ -10,6 +10,7 @@ import (
 	"rhid/cluster"
 	"rhid/internal/failover/search"
 	"rhid/internal/failover/timing"
+	"rhid/internal/failover/tried"
 	"rhid/services"
 )
 
@@ -210,7 +211,7 @@ func (s *Service) addPeers(e *search.Evidence) {
 			e.Peers = append(e.Peers, search.Peer{
 				Name:        peer.Name,
 				Attempt:     state.LastAttempt(),
-				Fit:         isFit(&state.State),
+				Fit:         tried.IsFit(&state.State),
 				SteppedDown: steppedDown,
 				Announces:   state.IsExported(),
 				ActiveHere:  state.IsExported() && state.Handover == cluster.HandoverNone && !s.view.Node.IsRemote(peer.Name),
@@ -256,13 +257,6 @@ func failsBesideConnections(e cluster.ClientEvidence) bool {
 // unknown sources.
 func dropsStrangers(e cluster.ClientEvidence) bool {
 	return e.Verdict == cluster.ClientsServed && e.SomeFailed
-}
-
-// isFit reports whether a node could take the service over. That includes a node that is held back because it cannot reach the active node
-// (`CodeCutOff`), because such a node can take over as soon as the active node has stepped down.
-func isFit(state *services.State) bool {
-	available := state.Fitness > services.Stuck && !state.Retrying && state.Code != services.CodeStopping
-	return available || state.Code == services.CodeCutOff
 }
 
 // MayExport reports whether a node can serve, and knows of no certain obstacle to announcing. A suspicion that a router rejects the route

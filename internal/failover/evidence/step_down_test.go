@@ -18,7 +18,7 @@ func forSearch(w *world) search.Evidence {
 	return e
 }
 
-func tried(s *cluster.ServiceState) { s.Attempt = &cluster.Attempt{Tried: true} }
+func hasBeenTried(s *cluster.ServiceState) { s.Attempt = &cluster.Attempt{Tried: true} }
 
 func portLostAt(node string) report {
 	return finds(cluster.Path{
@@ -65,8 +65,8 @@ func TestDarkSiteThatAHandoverMayReach(t *testing.T) {
 		when("only service probes pass this host", true, dark, says("a2", finds(cluster.Path{Service: cluster.ServiceVerified}))),
 		when("no probe is known to pass this host", false, dark, says("a2", losing)),
 		when("this node is second", false, dark, activeAt(1)),
-		when("its backup route has failed", true, dark, says("b1", tried)),
-		when("… and it is alone", false, dark, says("b1", tried), dies("b2")),
+		when("its backup route has failed", true, dark, says("b1", hasBeenTried)),
+		when("… and it is alone", false, dark, says("b1", hasBeenTried), dies("b2")),
 		when("it has its own election", true, with("scope: site"), dark),
 		when("… and active node", false, with("scope: site"), dark, announces("b2")),
 	)
@@ -107,7 +107,7 @@ func TestAttemptsThatComeFirst(t *testing.T) {
 	check(t, func(w *world) int { return forSearch(w).Ahead },
 		when("none", 0, cutOff),
 		when("earlier standbys that agree", 2, cutOff, says("b1", losing), says("a3", losing)),
-		when("… but not one that has been tried", 0, cutOff, says("a3", losing, tried)),
+		when("… but not one that has been tried", 0, cutOff, says("a3", losing, hasBeenTried)),
 		when("… or has no router", 0, cutOff, says("a3", losing, noRouter)),
 		when("… or is drained", 0, cutOff, says("a3", losing), drained("a3")),
 		when("with ECMP, a neighbour whose loss may be on its way", 1,

@@ -10,6 +10,7 @@ import (
 	"rhid/internal/failover/observed"
 	"rhid/internal/failover/search"
 	"rhid/internal/failover/timing"
+	"rhid/internal/failover/tried"
 	"rhid/services"
 )
 
@@ -225,7 +226,7 @@ func (s *Service) staleRoutesExpire() (at time.Time) {
 // route hides.
 func (s *Service) StaleRouteHidesFitNode() bool {
 	mayServe := func(peer *cluster.NodeView) bool {
-		return isFit(new(peer.Service(s.view.Name).State)) && s.net.HasPathTo(peer)
+		return tried.IsFit(new(peer.Service(s.view.Name).State)) && s.net.HasPathTo(peer)
 	}
 	return s.view.Within(s.staleRoutesExpire(), 0) && slices.ContainsFunc(s.view.Announcers(), mayServe)
 }

@@ -33,6 +33,14 @@ type PeerRoute struct {
 
 // Peer returns the history of a peer's route, which is empty at first.
 func (s *Service) Peer(node string) *PeerRoute {
+	if route := s.peers[node]; route != nil {
+		return route
+	}
+	return new(PeerRoute)
+}
+
+// recordOf returns the entry in which to write the facts about a peer's route.
+func (s *Service) recordOf(node string) *PeerRoute {
 	route := s.peers[node]
 	if route == nil {
 		route = new(PeerRoute)
@@ -45,7 +53,7 @@ func (s *Service) Peer(node string) *PeerRoute {
 // have begun to announce meanwhile.
 func (s *Service) TrackPeers() (exported, missed []string) {
 	for peer := range s.view.Node.Peers {
-		route := s.Peer(peer.Name)
+		route := s.recordOf(peer.Name)
 		state := peer.Service(s.view.Name)
 		announcing := peer.Liveness == cluster.Alive && state.Announcing
 		s.trackAnnouncement(route, &state, announcing)

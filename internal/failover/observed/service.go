@@ -77,7 +77,7 @@ func (s *Service) ApplyProbe(vip netip.Prefix, result pathprobe.Result) {
 	node := s.view.Node
 	for _, name := range path.Nodes {
 		if !slices.Contains(result.Nodes, name) {
-			s.Peer(name).ProbesLostAt = node.Now
+			s.recordOf(name).ProbesLostAt = node.Now
 		}
 	}
 	wasLost := path.IsLost()
@@ -92,7 +92,7 @@ func (s *Service) ApplyProbe(vip netip.Prefix, result pathprobe.Result) {
 		if name == node.Self() {
 			continue
 		}
-		s.Peer(name).ReachedAt = node.Now
+		s.recordOf(name).ReachedAt = node.Now
 		s.net.learnOpenPath(s.net.sitesWith(name, vip))
 		if node.IsRemote(name) && len(s.Received(vip)) == 0 {
 			s.net.learnReflection(reflection{remoteOmitted: true})

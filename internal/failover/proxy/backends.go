@@ -6,6 +6,7 @@ import (
 
 	"rhid/cluster"
 	"rhid/internal/failover/timing"
+	"rhid/internal/failover/tried"
 	"rhid/services"
 )
 
@@ -17,6 +18,7 @@ import (
 type clientsBehindProxy struct {
 	announcingSince time.Time // zero on a standby
 	yieldsFor       string    // the failure for which this node gives way; empty if it does not
+	lacksSince      time.Time // since when another node has had servers for more backends than this one
 	yieldsSince     time.Time
 
 	suspected []string // the backends that BackendsToTest found in the last evaluation
@@ -28,7 +30,7 @@ type clientsBehindProxy struct {
 // YieldsForFailingClients returns why this node gives way for a backend without servers, or the zero value.
 func (s *Monitor) YieldsForFailingClients() services.Reason {
 	behind := &s.behindProxy
-	behind.yieldsFor = s.evidence.PortLacksServers(behind.yieldsFor != "")
+	behind.yieldsFor = s.portLacksServers(behind.yieldsFor != "")
 	if len(behind.restored) > 0 && !s.last.Act.Announcing() {
 		behind.yieldsFor = "its servers failed rhid's test before the restart, and are being tested again"
 	}
@@ -87,4 +89,51 @@ func (s *Monitor) UpdateFailedBackends() (failed []string, isKnown bool) {
 		}
 	}
 	return failed, true
+}
+
+// portLacksServers decides when a node gives way because one of its proxy's backends has no working server.
+//
+// The servers may fail the proxy's checks, or rhid's own test at the clients' port. A node gives way when a fit node has had servers for
+// more backends for 3 s, by when all nodes have noticed a fault that they share. It does not wait if it or an announcer has given
+// way already. A backend that is dead at every node moves nothing, and neither does one that gets no clients. The result is the failure,
+// or "".
+//
+// Without this rule, the clients of that backend would fail beside a site that could serve them.
+//
+// Scripts: port-loses-its-servers, servers-fail-clients, servers-fail-clients-in-both-sites, servers-fail-clients-of-one-site,
+// unused-backend-moves-nothing.
+func (s *Monitor) portLacksServers(hasGivenWay bool) string {
+	own := s.neededBackendsWithoutServers(s.view.Reported(s.view.Node.Self()).BehindProxy)
+	isBetter := func(next tried.Successor) bool {
+		return next.IsWorthTrying() && len(s.neededBackendsWithoutServers(next.BehindProxy)) < len(own)
+	}
+	hasBetter := len(own) > 0 && slices.ContainsFunc(s.tried.SuccessorsOf(s.view.Node.Self()), isBetter)
+	s.view.TrackSince(&s.behindProxy.lacksSince, hasBetter)
+	givesWay := func(peer *cluster.NodeView) bool { return peer.Service(s.view.Name).OnBackups }
+	needsNoWait := hasGivenWay || slices.ContainsFunc(s.view.Announcers(), givesWay)
+	if hasBetter && (needsNoWait || s.view.Elapsed(s.behindProxy.lacksSince, s.behindProxyWait())) {
+		return own[0].String()
+	}
+	return ""
+}
+
+// behindProxyWait is how long a node waits from the first report of a failure, so that a quick restart of a server moves nothing.
+func (s *Monitor) behindProxyWait() time.Duration {
+	return max(timing.OnBackups, s.routersTime()) - timing.ProxyFailureNoticed
+}
+
+// neededBackendsWithoutServers returns the backends among a node's failures that lack servers, except those that get no clients.
+func (s *Monitor) neededBackendsWithoutServers(all []cluster.ProxyFailure) []cluster.ProxyFailure {
+	return slices.DeleteFunc(slices.Clone(all), func(f cluster.ProxyFailure) bool { return !f.LacksServers() || s.isUnused(f.Backend) })
+}
+
+// isUnused reports whether a backend gets no clients. Only an announcer can tell, so a standby takes the word of one.
+func (s *Monitor) isUnused(backend string) bool {
+	saysUnused := func(state cluster.ServiceState) bool {
+		return slices.ContainsFunc(state.BehindProxy, func(f cluster.ProxyFailure) bool { return f.Backend == backend && f.Unused })
+	}
+	if own := s.view.Reported(s.view.Node.Self()); own.Announcing {
+		return saysUnused(own)
+	}
+	return slices.ContainsFunc(s.view.Announcers(), func(peer *cluster.NodeView) bool { return saysUnused(peer.Service(s.view.Name)) })
 }

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"rhid/cluster"
+	"rhid/internal/api/control"
 	"rhid/internal/failover/health"
 	"rhid/internal/sys/prose"
 )
@@ -23,7 +24,7 @@ type indirectFailure struct {
 
 // StaysDespiteIndirectFailure decides whether an announcer keeps the service although a health check is down.
 //
-// A limit on errors, a passive check and a stall of less than 3 s are indirect signs, so a move for them is an attempt (see mayMoveFor).
+// A limit on errors, a passive check and a stall of less than 3 s are indirect signs, so a move for them is an attempt (see tried.MayMoveFor).
 // When the sign has followed the service and no place is left to try, the node counts as healthy, and reports that its clients fail.
 //
 // Without this rule, the service would go round the nodes for ever and page nobody, because a standby has no clients and always passes.
@@ -42,7 +43,7 @@ func (s *Monitor) StaysDespiteIndirectFailure(result health.Result) bool {
 			hadService: s.last.Act.Announcing(), stays: true,
 		}
 	}
-	f.stays = f.stays && s.last.Act.Announcing() && s.evidence.HasFollowedHere(f.cause)
+	f.stays = f.stays && s.last.Act.Announcing() && s.tried.HasRunOutOfPlaces(control.Sign(f.cause))
 	return f.stays
 }
 

@@ -46,6 +46,7 @@ type Controller struct {
 	staleLSA staleLSA
 	term     term.Term
 
+	diversions         diversions
 	routeUnsteadySince time.Time // since when the routers have kept losing its route, once this node gives way for that
 
 	// Plan and CarryOut set these, in this order.

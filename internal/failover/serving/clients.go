@@ -107,6 +107,9 @@ func (s *Judge) weighFault(e *search.Evidence, own *evidence.Own, missingPorts [
 	now := s.view.Now
 	lockout, isLockedOut := s.unprobedFault()
 	partialFault, failsSomeFlows := s.evidence.PartialFault(own, s.listeners.allListen)
+	if failsSomeFlows && !own.SteppedDown {
+		s.evidence.RecordPartialFault()
+	}
 	switch {
 	case s.lacksPredecessorsListener(own, missingPorts):
 		c.decision = clients.Decision{}

@@ -1,4 +1,4 @@
-package evidence
+package proxy
 
 import (
 	"slices"
@@ -6,6 +6,7 @@ import (
 
 	"rhid/internal/api/control"
 	"rhid/internal/failover/timing"
+	"rhid/internal/failover/tried"
 )
 
 // This file counts brief losses of the proxy's active servers, as in a crash loop. Between two losses such a server passes the proxy's
@@ -32,9 +33,9 @@ type serverLosses struct {
 	givesWay bool
 }
 
-// ServersKeepFailing decides when a node gives way because its proxy loses its active servers again and again.
+// serversKeepFailing decides when a node gives way because its proxy loses its active servers again and again.
 //
-// A node gives way at the third loss; an announcer does so only if mayMoveFor allows that. A standby that has had two losses gives way
+// A node gives way at the third loss; an announcer does so only if tried.MayMoveFor allows that. A standby that has had two losses gives way
 // together with the announcer, and otherwise keeps its place in the order. That lasts until there has been no loss for GapMemory (30 s), or
 // until a loss ends that was long enough to act on by itself. The argument isLost says that the servers are lost now, and awaitsPeer that
 // a site peer may yet notice.
@@ -42,10 +43,10 @@ type serverLosses struct {
 // Without this rule, each return of a server in a crash loop would restart the wait of YieldsOnBackups, beside a healthy site.
 //
 // Scripts: servers-crash-in-a-loop, shared-servers-restart, restarted-servers-keep-the-order.
-func (s *Service) ServersKeepFailing(isLost, awaitsPeer bool) bool {
-	losses := &s.servers
+func (s *Monitor) serversKeepFailing(isLost, awaitsPeer bool) bool {
+	losses := &s.serverLosses
 	s.countServerLosses(isLost)
-	isStandby := s.facts.AnnouncingSince.IsZero()
+	isStandby := s.evidence.Facts().AnnouncingSince.IsZero()
 	keepsFailing := isLost && losses.count >= failingServerLosses
 	switch {
 	case isStandby:
@@ -54,20 +55,20 @@ func (s *Service) ServersKeepFailing(isLost, awaitsPeer bool) bool {
 			theirs := peer.Service(s.view.Name)
 			losses.givesWay = losses.givesWay || (theirs.OnBackups && s.HasUnsteadyServers())
 			if theirs.OnBackups && theirs.UnsteadyServers {
-				s.recordSign(control.SignUnsteadyServers, peer.Name)
+				s.tried.Add(control.SignUnsteadyServers, peer.Name)
 			}
 		}
 	case keepsFailing && !losses.givesWay:
-		s.recordSign(control.SignUnsteadyServers, s.self())
-		successors := slices.DeleteFunc(s.successorsOf(s.self()), func(next successor) bool { return next.OnBackups || next.UnsteadyServers })
-		losses.givesWay = !awaitsPeer && s.mayMoveFor(control.SignUnsteadyServers, []string{s.self()}, successors)
+		s.tried.Add(control.SignUnsteadyServers, s.view.Node.Self())
+		successors := slices.DeleteFunc(s.tried.SuccessorsOf(s.view.Node.Self()), func(next tried.Successor) bool { return next.OnBackups || next.UnsteadyServers })
+		losses.givesWay = !awaitsPeer && s.tried.MayMoveFor(control.SignUnsteadyServers, []string{s.view.Node.Self()}, successors)
 	}
 	return losses.givesWay
 }
 
 // countServerLosses adds a new loss to the series, and ends a series that is over.
-func (s *Service) countServerLosses(isLost bool) {
-	losses := &s.servers
+func (s *Monitor) countServerLosses(isLost bool) {
+	losses := &s.serverLosses
 	if isLost && !losses.lasts {
 		losses.count++
 		losses.beganAt = s.view.Now
@@ -76,14 +77,24 @@ func (s *Service) countServerLosses(isLost bool) {
 		losses.lastAt = s.view.Now
 	}
 	losses.lasts = isLost
-	wasLasting := losses.lastAt.Sub(losses.beganAt) > s.stallTime()+timing.SilentServerSpread
+	wasLasting := losses.lastAt.Sub(losses.beganAt) > s.routersTime()+timing.SilentServerSpread
 	if !isLost && (wasLasting || !s.view.Within(losses.lastAt, timing.GapMemory)) {
 		*losses = serverLosses{}
 	}
 }
 
 // HasUnsteadyServers reports whether the proxy has lost its active servers repeatedly, so that a move here would not escape a crash loop.
-func (s *Service) HasUnsteadyServers() bool { return s.servers.count >= unsteadyServerLosses }
+func (s *Monitor) HasUnsteadyServers() bool { return s.serverLosses.count >= unsteadyServerLosses }
 
-// HasServerLosses reports whether the proxy has lost its active servers within GapMemory.
-func (s *Service) HasServerLosses() bool { return s.servers.count > 0 }
+// hasServerLosses reports whether the proxy has lost its active servers within GapMemory.
+func (s *Monitor) hasServerLosses() bool { return s.serverLosses.count > 0 }
+
+// ForgetServerLosses takes an operator's word that the servers are steady again, and reports whether this node had given way for them.
+// Servers that are lost now are not forgotten.
+func (s *Monitor) ForgetServerLosses() (gaveWay bool) {
+	gaveWay = s.serverLosses.givesWay && !s.serverLosses.lasts
+	if gaveWay {
+		s.serverLosses = serverLosses{}
+	}
+	return gaveWay
+}
