@@ -10,15 +10,15 @@ type evaluator struct {
 	slow     *slowness    // nil without a latency rule
 
 	reportedState
-	warned       bool   // the last success was degraded
-	foundFull    bool   // the last conclusive result was "full"
-	foundIdle    bool   // that result could not rule out a hang
-	usesBackups  bool   // the last conclusive result had only backup servers
-	foundFailing bool   // the last conclusive result had servers that fail their checks
-	unanswered   int    // how many results in a row have found no proxy
-	foundStalled bool   // the proxy has stalled, and has not recovered
-	blindReason  string // why this host cannot probe; empty if it can
-	detail       string // from the last result, or the last counts that had one
+	warned              bool   // the last success was degraded
+	foundFull           bool   // the last conclusive result was "full"
+	foundIdle           bool   // that result could not rule out a hang
+	usesBackups         bool   // the last conclusive result had only backup servers
+	foundServersFailing bool   // the last conclusive result had servers that fail their checks
+	unanswered          int    // how many results in a row have found no proxy
+	foundStalled        bool   // the proxy has stalled, and has not recovered
+	blindReason         string // why this host cannot probe; empty if it can
+	detail              string // from the last result, or the last counts that had one
 
 	foundClientFailures *ClientFailures // from the last result
 	foundFailedClient   bool            // see Result.ClientsFailToo
@@ -114,7 +114,7 @@ func (e *evaluator) observe(res Result) {
 		e.foundFull = res.OK && res.Full
 		e.foundIdle = res.MayHang
 		e.usesBackups = res.OnBackups
-		e.foundFailing = res.ServersFailing
+		e.foundServersFailing = res.ServersFailing
 		e.foundFailedClient = res.ClientsFailToo
 		if !res.OK {
 			e.failedIndirectly = res.Indirect
@@ -185,7 +185,7 @@ func (e *evaluator) decide() {
 	e.full = e.state == Up && e.foundFull
 	e.mayHang = e.full && e.foundIdle
 	e.onBackups = e.state == Up && e.usesBackups
-	e.serversFailing = e.state == Up && e.foundFailing
+	e.serversFailing = e.state == Up && e.foundServersFailing
 	e.clientsFailToo = e.serversFailing && e.foundFailedClient
 	e.isIndirect = e.state == Down && (e.criteria.passive || e.failedIndirectly)
 	e.clientFailures = nil

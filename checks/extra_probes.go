@@ -29,7 +29,7 @@ func (r *Runner) recordProbe(e *entry, res Result, now time.Time) {
 	isExtra := (isQuick || last.Confirmed) && res.Start.Before(slotAfter(last.Start, e.phase, e.step()))
 	exitChanged := e.noteExit(res, now)
 	clientsDiffer := res.ClientFailures != e.judge.foundClientFailures || res.ClientsFailToo != e.judge.foundFailedClient
-	differs := res.OK != last.OK || res.OnBackups != e.judge.usesBackups || res.ServersFailing != e.judge.foundFailing || clientsDiffer
+	differs := res.OK != last.OK || res.OnBackups != e.judge.usesBackups || res.ServersFailing != e.judge.foundServersFailing || clientsDiffer
 	serversChanged := res.Confirmed && !res.Inconclusive && differs
 	tookSlot := res.Cause == CauseTimeout && !isQuick // It has lasted so long that it stands for the probe of a slot.
 	switch {

@@ -32,7 +32,7 @@
 // the same view agree without negotiating. Each candidate has one typed reason for
 // its fitness, which status, explain and plan print. State lives in two separate
 // types that take the time as an argument: [Tracker] holds this node's fitness for
-// one service, and [HandoverTimer] times out an elected node that does not advertise.
+// one service, and [ExportTimer] times out an elected node that does not advertise.
 //
 // # Fitness
 //

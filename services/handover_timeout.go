@@ -2,9 +2,9 @@ package services
 
 import "time"
 
-// HandoverTimer is the handover timer of an elected node. One that does not advertise in time is considered
+// ExportTimer times the export of an elected node. A node that does not advertise in time is considered
 // stuck and retried with exponential backoff.
-type HandoverTimer struct {
+type ExportTimer struct {
 	asked time.Time // start of the wait for the route to be exported
 	until time.Time // end of the backoff
 	tries int       // how many attempts have failed since the last success
@@ -14,10 +14,10 @@ type HandoverTimer struct {
 const maxTries = 5
 
 // Observe records whether the node should announce, and whether its route is exported.
-func (t *HandoverTimer) Observe(asked, exported bool, timeout time.Duration, now time.Time) {
+func (t *ExportTimer) Observe(asked, exported bool, timeout time.Duration, now time.Time) {
 	switch {
 	case asked && exported:
-		*t = HandoverTimer{}
+		*t = ExportTimer{}
 	case asked && t.asked.IsZero():
 		t.asked = now
 	case !asked && !t.asked.IsZero():
@@ -30,17 +30,17 @@ func (t *HandoverTimer) Observe(asked, exported bool, timeout time.Duration, now
 }
 
 // Stop ends the wait and the backoff, but a further failure still gets a longer backoff.
-func (t *HandoverTimer) Stop() { *t = HandoverTimer{tries: t.tries} }
+func (t *ExportTimer) Stop() { *t = ExportTimer{tries: t.tries} }
 
 // GiveUp expires the timer early, when advertising is already known to have failed.
-func (t *HandoverTimer) GiveUp(timeout time.Duration, now time.Time) {
+func (t *ExportTimer) GiveUp(timeout time.Duration, now time.Time) {
 	if expiredStart := now.Add(-timeout); t.asked.IsZero() || t.asked.After(expiredStart) {
 		t.asked = expiredStart
 	}
 }
 
 // Over reports whether the node is overdue, and when the running timer expires (zero if there is none).
-func (t *HandoverTimer) Over(timeout time.Duration, now time.Time) (bool, time.Time) {
+func (t *ExportTimer) Over(timeout time.Duration, now time.Time) (bool, time.Time) {
 	ends := t.asked.Add(timeout)
 	waits := !t.asked.IsZero()
 	switch {

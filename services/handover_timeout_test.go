@@ -29,7 +29,7 @@ func TestHandoverTimeout(t *testing.T) {
 		{61 * time.Second, true, true, false, 0},
 		{62 * time.Second, true, false, false, 72 * time.Second},
 	}
-	var p HandoverTimer
+	var p ExportTimer
 	for _, s := range steps {
 		now := t0.Add(s.at)
 		p.Observe(s.asked, s.exported, limit, now)
@@ -48,7 +48,7 @@ func TestHandoverTimeout(t *testing.T) {
 func TestRefusedRouteIsOverdueAtOnce(t *testing.T) {
 	now := time.Date(2026, 12, 17, 3, 0, 0, 0, time.UTC)
 	for _, asked := range []time.Duration{0, 3 * time.Second} { // the timer is stopped, or has just started
-		var p HandoverTimer
+		var p ExportTimer
 		if asked > 0 {
 			p.Observe(true, false, time.Minute, now.Add(-asked))
 		}

@@ -72,7 +72,7 @@ func newLoop(d *Daemon, m *model.Model) *loop {
 	}
 	l.routeRecorder = recording.NewRouteRecorder(d.journal.record, l.timeWithdrawal)
 	l.drills, _ = state.LoadJSON[[]drill.Record](d.state, drillsFile)
-	holds, _ := state.LoadJSON[map[string]failover.Hold](d.state, holdsFile)
+	holds, _ := state.LoadJSON[map[string]failover.StoredTerm](d.state, holdsFile)
 	stepDowns, _ := state.LoadJSON[map[string]search.StepDown](d.state, stepDownsFile)
 	failedBackends, _ := state.LoadJSON[map[string][]string](d.state, failedBackendsFile)
 	chains, _ := state.LoadJSON[retention.Chains](d.state, chainsFile)

@@ -31,7 +31,7 @@ import (
 type Options struct {
 	Version string // the program's version, which is gossiped
 	// Holds has the term of each `all_down: keep` service, and whether this node announced it, as stored before the restart.
-	Holds map[string]Hold
+	Holds map[string]StoredTerm
 	// StepDowns has this node's step-down for each service, as stored before the restart.
 	StepDowns map[string]search.StepDown
 	// FailedBackends has, for each service, the backends whose servers failed this node's test, as stored before the restart.
@@ -83,7 +83,7 @@ type Engine struct {
 	nodeTimer, dnsTimer timing.Timer
 
 	wanted         []*announce.VIP
-	holds          map[string]Hold
+	holds          map[string]StoredTerm
 	stepDowns      map[string]search.StepDown
 	failedBackends map[string][]string
 	keptLSAs       observed.KeptLSAs // as of the last Step
@@ -102,7 +102,7 @@ type Effects struct {
 	ChangedServices []string
 	// Holds has the term of each `all_down: keep` service, and whether this node announces it. It must be stored for Options.Holds. It is nil
 	// if it is unchanged.
-	Holds map[string]Hold
+	Holds map[string]StoredTerm
 	// StepDowns has this node's step-down for each service. It must be stored for Options.StepDowns. It is nil if it is unchanged.
 	StepDowns map[string]search.StepDown
 	// FailedBackends must be stored for Options.FailedBackends. It is nil if it is unchanged.
@@ -168,7 +168,7 @@ type Effects struct {
 
 // New returns an engine for a configuration. The first Step runs the election of every service.
 func New(m *model.Model, opts Options, now time.Time) *Engine {
-	e := &Engine{opts: opts, node: view.Node{Clock: timing.At(now), Started: now}, dirty: map[string]bool{}, holds: map[string]Hold{}}
+	e := &Engine{opts: opts, node: view.Node{Clock: timing.At(now), Started: now}, dirty: map[string]bool{}, holds: map[string]StoredTerm{}}
 	e.stepDowns = map[string]search.StepDown{}
 	e.failedBackends = map[string][]string{}
 	e.announcedVIPs = map[netip.Prefix]bool{}

@@ -88,12 +88,12 @@ func (e *Engine) CheckShift(i control.Intent) error { return shift.Check(&e.node
 func (e *Engine) DrillPlanner() *drill.Planner {
 	p := &drill.Planner{
 		Node: e.node, Ready: e.ready, Running: e.drills.Running(), Inputs: e.Inputs(), Cover: e.dns.Cover(),
-		Services: make(map[string]*drill.Service, len(e.ordered)),
+		Services: make(map[string]*drill.Subject, len(e.ordered)),
 	}
 	p.Node.Published = cluster.State{}
 	for _, s := range e.ordered {
 		reachable := len(s.view.Exporters()) > 0 && s.evidence.UnreachableSince.IsZero() && !p.Cover.HasUnreachableAddress(s.view.Model.Conf)
-		p.Services[s.view.Name] = &drill.Service{
+		p.Services[s.view.Name] = &drill.Subject{
 			Conf: s.view.Model.Conf, Plan: s.last.Plan, Reachable: reachable, Steered: e.dns.Requires(s.view.Name),
 		}
 	}

@@ -95,7 +95,7 @@ func TestReloadStoresHoldsOnlyIfOneEnds(t *testing.T) {
 
 // After a restart, the last active node may resume a service that is down everywhere only if no other has served it since.
 func TestTakeoverEndsTheRightToResume(t *testing.T) {
-	stored := Options{Holds: map[string]Hold{"atm": {Term: 1, Held: true}}}
+	stored := Options{Holds: map[string]StoredTerm{"atm": {Term: 1, Held: true}}}
 	d := &driver{Engine: New(newModel(t, keptWhenDown), stored, time.Unix(1e9, 0)), t: t}
 	d.feed(d.checksAre("", checks.Down), peerSays(activePeer, true))
 	d.feed(peerSays(failedPeer, true))

@@ -110,10 +110,10 @@ func (e *Engine) trackAlarms(s *service) {
 // trackDowntime gives the account of downtime what this node has observed.
 func (s *service) trackDowntime(network *observed.Network) {
 	facts := downtime.Facts{
-		Service: s.evidence.Facts(), Network: network,
+		Observed: s.evidence.Facts(), Network: network,
 		ProxyExited:        s.health.Exit != "",
 		LacksServers:       s.proxy.LacksActiveServers(),
-		DoubtsServers:      s.health.ClientsFailWithServers(),
+		ClientsFailToo:     s.health.ClientsFailToo(),
 		Disconnected:       s.export.Disconnected(),
 		ReconnectedAt:      s.evidence.ReconnectedAt(),
 		ServesClients:      s.serving.ServesClients(),

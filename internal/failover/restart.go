@@ -29,7 +29,7 @@ func (e *Engine) storeStepDown(s *service) {
 
 // storeHold stores the term of an `all_down: keep` service, and whether this node announces it.
 func (e *Engine) storeHold(s *service) {
-	var hold Hold
+	var hold StoredTerm
 	hold.Term, hold.Held = s.route.Term()
 	if s.view.KeepsWhenAllDown() && hold != e.holds[s.view.Name] {
 		e.holds[s.view.Name] = hold
@@ -50,9 +50,9 @@ func (e *Engine) storeFailedBackends(s *service) {
 	e.effects.FailedBackends = e.failedBackends
 }
 
-// Hold is what a node remembers of an `all_down: keep` service across a restart: its term, and whether it was announcing (Held). Its JSON
+// StoredTerm is what a node remembers of an `all_down: keep` service across a restart: its term, and whether it was announcing (Held). Its JSON
 // form is stored.
-type Hold struct {
+type StoredTerm struct {
 	Term uint64 `json:"term"`
 	Held bool   `json:"held"`
 }

@@ -52,11 +52,11 @@ func TestOnlyTheFirstAnnouncerIsYoung(t *testing.T) {
 }
 
 func TestHoldFollowsTheRoute(t *testing.T) {
-	r := coldRig(t, threeNodes(atm("self, peer", "all_down: keep")), Options{Holds: map[string]Hold{"atm": {Term: 3, Held: true}}})
-	stored := func() map[string]Hold { return r.Step(r.node.Now, r.says("peer", "atm", activeIn(9))).Holds }
+	r := coldRig(t, threeNodes(atm("self, peer", "all_down: keep")), Options{Holds: map[string]StoredTerm{"atm": {Term: 3, Held: true}}})
+	stored := func() map[string]StoredTerm { return r.Step(r.node.Now, r.says("peer", "atm", activeIn(9))).Holds }
 	r.equal("term", r.published("atm").Term, uint64(3))
-	r.equal("stored while undecided", stored(), map[string]Hold(nil))
-	r.equal("stored as a standby", r.Step(r.node.Now, r.checksAre("", checks.Down)).Holds, map[string]Hold{"atm": {Term: 3}})
+	r.equal("stored while undecided", stored(), map[string]StoredTerm(nil))
+	r.equal("stored as a standby", r.Step(r.node.Now, r.checksAre("", checks.Down)).Holds, map[string]StoredTerm{"atm": {Term: 3}})
 }
 
 func TestRightToResume(t *testing.T) {
@@ -69,7 +69,7 @@ func TestRightToResume(t *testing.T) {
 	}{
 		"standby": {healthyStandby(), true}, "not exported": {unexported, true}, "stuck": {stuck, true}, "active": {activeIn(9), false},
 	} {
-		r := coldRig(t, threeNodes(atm("self, peer", "all_down: keep")), Options{Holds: map[string]Hold{"atm": {Term: 3, Held: true}}})
+		r := coldRig(t, threeNodes(atm("self, peer", "all_down: keep")), Options{Holds: map[string]StoredTerm{"atm": {Term: 3, Held: true}}})
 		r.send(r.says("peer", "atm", tt.peer), r.checksAre("", checks.Down))
 		r.equal(name, r.published("atm").Resumes, tt.want)
 	}

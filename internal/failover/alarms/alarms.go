@@ -10,11 +10,11 @@
 //
 // # An ordinary failover
 //
-//  1. The health check of the active node fails, and the node withdraws. [Service.RecordPlan] journals that decision.
-//  2. [Service.TrackRedundancy] records the node's fault, and that the service may have no standby left.
-//  3. [Service.TrackShortage] starts to time the shortage. If no router has a route for OutageAfter (1 s),
+//  1. The health check of the active node fails, and the node withdraws. [Recorder.RecordPlan] journals that decision.
+//  2. [Recorder.TrackRedundancy] records the node's fault, and that the service may have no standby left.
+//  3. [Recorder.TrackShortage] starts to time the shortage. If no router has a route for OutageAfter (1 s),
 //     it journals an outage.
-//  4. The standby announces, which ends the shortage. [Service.TrackFailover] journals the failover on that node.
+//  4. The standby announces, which ends the shortage. [Recorder.TrackFailover] journals the failover on that node.
 //
 // The package internal/report makes the alarms from the times that are recorded here.
 package alarms
@@ -39,8 +39,8 @@ import (
 //
 // Capability: reporting.
 
-// Service has the times and counts from which the alarms of one service are made.
-type Service struct {
+// Recorder keeps the times and counts from which the alarms of one service are made.
+type Recorder struct {
 	Changed time.Time // when this node's election result for the service last changed
 	// GroupSplit is since when no single site can serve all services of this service's colocated group.
 	GroupSplit time.Time
@@ -81,7 +81,7 @@ type Service struct {
 
 // TrackSymptoms records since when any live node, including this one, reports each sign of trouble, such as failing clients or a step-down.
 // The argument `own` has this node's fields State, Clients, SpotChecks and LANFault, and ownPaths has this node's probe results.
-func (s *Service) TrackSymptoms(v *view.Service, own *cluster.ServiceState, ownPaths iter.Seq[cluster.Path]) {
+func (s *Recorder) TrackSymptoms(v *view.Service, own *cluster.ServiceState, ownPaths iter.Seq[cluster.Path]) {
 	var failing, lanFails, filtered, refused, steppedDown, undone bool
 	notePath := func(path cluster.Path) {
 		filtered = filtered || path.Filtered || (path.Unreachable && path.SoleObserver)
@@ -124,7 +124,7 @@ func (s *Service) TrackSymptoms(v *view.Service, own *cluster.ServiceState, ownP
 // Without this rule, an operator would stop a drained node that still has the clients' only route.
 //
 // Script: drain-without-successor.
-func (s *Service) TrackDrains(v *view.Service, plan *services.Decision) {
+func (s *Recorder) TrackDrains(v *view.Service, plan *services.Decision) {
 	s.StillNeeded = nil
 	for i := range plan.Candidates {
 		c := &plan.Candidates[i]
@@ -138,7 +138,7 @@ func (s *Service) TrackDrains(v *view.Service, plan *services.Decision) {
 	v.WakeAt(s.StillNeededSince.Add(timing.AlarmAfter))
 }
 
-// Health has the times from which `rhid audit` calculates the length of an outage; see health.Service.
+// Health has the times from which `rhid audit` calculates the length of an outage; see health.Evaluator.
 type Health interface {
 	LastGood() time.Time
 	Onset() time.Time
@@ -146,7 +146,7 @@ type Health interface {
 
 // RecordPlan journals a new election result (services.Verdict). It also journals the changes that leave that result as it is: a blocked
 // handover, the beginning or end of an outage, and the failure or recovery of a standby.
-func (s *Service) RecordPlan(v *view.Service, old, plan *services.Decision, health Health) {
+func (s *Recorder) RecordPlan(v *view.Service, old, plan *services.Decision, health Health) {
 	v.TrackSince(&s.GroupSplit, plan.Placement != nil && plan.Placement.Split != "")
 	newlyBlocked := plan.Reason.Code == services.CodeHandoverBlocked && old.Reason.Code != plan.Reason.Code
 	changed := old.Service == "" || old.Verdict != plan.Verdict || old.Rank != plan.Rank || newlyBlocked
@@ -185,7 +185,7 @@ func recordStandbyHealth(v *view.Service, old, plan *services.Decision) {
 
 // TrackShortage records when fewer nodes announce a service than configured, and when that ends. Such a shortage counts only once this node
 // has completed its start-up, which the argument `ready` says. The argument `current` is the service's state.
-func (s *Service) TrackShortage(v *view.Service, current *status.Service, ready bool) {
+func (s *Recorder) TrackShortage(v *view.Service, current *status.Service, ready bool) {
 	var others status.Routed
 	for peer := range v.Node.LivePeers {
 		state := peer.Service(v.Name)
@@ -223,7 +223,7 @@ func (s *Service) TrackShortage(v *view.Service, current *status.Service, ready 
 // That does not count as an outage for timing.Ready (10 s), the time that a daemon may take to start. A candidate may also wait, for a
 // limited time, until a node that comes earlier in the takeover order has loaded the new configuration. The 10 s start again when the last
 // candidate stops waiting for such a reload.
-func (s *Service) awaitsFirstChecks(v *view.Service, current *status.Service, others status.Routed) bool {
+func (s *Recorder) awaitsFirstChecks(v *view.Service, current *status.Service, others status.Routed) bool {
 	s.addedAt = cmp.Or(s.addedAt, v.Now)
 	s.wasAnnounced = s.wasAnnounced || current.InRouters(others).Nodes > 0
 	isUnchecked := func(c services.Candidate) bool { return c.Alive && c.Fitness == services.Unknown }
@@ -240,7 +240,7 @@ func (s *Service) awaitsFirstChecks(v *view.Service, current *status.Service, ot
 
 // knowsCandidates reports whether this node knows the state of a service for which it is not a candidate. The state is unknown while a live
 // candidate is starting, or has not been reloaded with that service yet.
-func (s *Service) knowsCandidates(v *view.Service) bool {
+func (s *Recorder) knowsCandidates(v *view.Service) bool {
 	if v.Node.Cluster.Certainty == cluster.Settling || v.Node.Rejected() {
 		return false
 	}

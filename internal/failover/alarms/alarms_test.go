@@ -20,7 +20,7 @@ import (
 
 // fixture is service atm on node self. Its order is self, a, b; the node named other is no candidate.
 type fixture struct {
-	Service
+	Recorder
 
 	v *view.Service
 }

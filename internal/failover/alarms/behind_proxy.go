@@ -24,7 +24,7 @@ import (
 // Without this rule, nobody would be paged while the probes pass and every client fails.
 //
 // Scripts: servers-fail-clients-in-both-sites, proxy-lacks-source-ports, every-proxy-stalls.
-func (s *Service) TrackBehindProxy(v *view.Service) {
+func (s *Recorder) TrackBehindProxy(v *view.Service) {
 	current := &s.BehindProxy
 	goesOn := false
 	for _, node := range v.Model.Conf.Order {
@@ -54,7 +54,7 @@ func (s *Service) TrackBehindProxy(v *view.Service) {
 
 // TrackActiveServers times how long this announcer has served through backup servers while no node has had an active one. The last backup
 // is often a page of apology, which passes every check and probe. The servers of a site that is unheard may be the backups, and may work.
-func (s *Service) TrackActiveServers(v *view.Service, servesThroughBackups bool) {
+func (s *Recorder) TrackActiveServers(v *view.Service, servesThroughBackups bool) {
 	order := v.Model.Conf.Order
 	mayHaveActiveServers := func(node string) bool {
 		if state := v.Reported(node); state.Fitness != services.Unknown {

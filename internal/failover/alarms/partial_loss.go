@@ -29,7 +29,7 @@ type partialLoss struct {
 // Without this rule, a fault that no move repairs would fail a share of the clients until a customer called.
 //
 // Scripts: partial-loss-at-router, partial-loss-follows-the-service.
-func (s *Service) TrackPartialLoss(v *view.Service) {
+func (s *Recorder) TrackPartialLoss(v *view.Service) {
 	loss := worstPartialLoss(v)
 	goesOn := loss.Place != flowloss.Nowhere
 	history := &s.partialLoss

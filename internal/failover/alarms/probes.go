@@ -29,7 +29,7 @@ type probeLoss struct {
 
 // RecordProbes journals when this node's probes stop and start reaching the service. `rhid audit` calculates the outages from these events.
 // Package downtime journals the losses that end before they are confirmed.
-func (s *Service) RecordProbes(v *view.Service, in Probes) {
+func (s *Recorder) RecordProbes(v *view.Service, in Probes) {
 	loss := &s.loss
 	began := timing.Latest(v.Now.Add(-v.Node.Config().Cluster.LossTime), in.LossBegan)
 	probes := summarise(in)

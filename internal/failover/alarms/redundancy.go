@@ -77,7 +77,7 @@ func faultReason(c *services.Candidate, awaitsRetry bool) services.Reason {
 
 // TrackRedundancy counts the standbys of a service and records which nodes have failed.
 // underMaintenance says whether this node is under maintenance.
-func (s *Service) TrackRedundancy(v *view.Service, plan *services.Decision, underMaintenance bool) {
+func (s *Recorder) TrackRedundancy(v *view.Service, plan *services.Decision, underMaintenance bool) {
 	current := status.Redundancy{LostSince: s.Redundancy.LostSince}
 	failedSince := s.failedSince
 	expected := 0
@@ -141,7 +141,7 @@ func startupEnd(node *view.Node, name string) time.Time {
 // TrackFailover journals the replacement of an active node that has failed. It must run after TrackRedundancy. Only the best elected node
 // writes the event, so that the cluster records it only once. The argument `tentative` means that the new route has moved no client yet, so
 // the old node has not been replaced.
-func (s *Service) TrackFailover(v *view.Service, plan *services.Decision, tentative bool, drilled func(string, *services.Candidate) bool) {
+func (s *Recorder) TrackFailover(v *view.Service, plan *services.Decision, tentative bool, drilled func(string, *services.Candidate) bool) {
 	all := plan.Candidates
 	best := slices.IndexFunc(all, func(c services.Candidate) bool { return c.Chosen && c.Fitness > services.Stuck })
 	bestAnnounces := best >= 0 && all[best].Holds
@@ -170,7 +170,7 @@ func (s *Service) TrackFailover(v *view.Service, plan *services.Decision, tentat
 }
 
 // mayOnlyBeUnheard reports whether a node has been silent for less than witness_hold, and this node's route has not changed since.
-func (s *Service) mayOnlyBeUnheard(v *view.Service, c *services.Candidate) bool {
+func (s *Recorder) mayOnlyBeUnheard(v *view.Service, c *services.Candidate) bool {
 	silentSince := s.failedSince[c.Node]
 	return !c.Alive && s.Changed.Before(silentSince) && v.Within(silentSince, v.Node.Config().Cluster.WitnessHold)
 }

@@ -6,7 +6,7 @@
 //   - A watch is the time during which this node counts its clients' packets. It runs while probes are lost.
 //   - A loss is a VIP whose probes some node has lost. It is confirmed after loss_time (2 s by default).
 //   - A VIP is suspected if this node's route may be the cause of its loss.
-//   - An attempt, in this package, is a client's TCP handshake or UDP request.
+//   - A handshake is a client's TCP handshake. A UDP request counts as one too.
 //   - A listed port is one that the service's configuration names. All other ports are counted together, as port 0.
 //   - The result for a port (its Verdict) is served, failing, overloaded (its accept queue is full), cut off (no packets
 //     arrive) or unknown (no client has shown anything).
@@ -18,7 +18,7 @@
 //
 //  1. [Watch.Observe] records what a report shows, and when (facts.go).
 //  2. It then derives a result for each port and VIP from those facts (verdicts.go). If a filter against probes is in place, failed
-//     attempts count only if traffic that was working has stopped (loss.go, stream.go).
+//     handshakes count only if traffic that was working has stopped (loss.go, stream.go).
 //  3. [Watch.Decide] combines the results with what the probes of all nodes show, and says whether this node
 //     must step down, must stay, or leaves the question to the probes (decide.go, futile_moves.go).
 //  4. [Published.Update] chooses the results that the peers, the alarms and the journal get (published.go).

@@ -27,13 +27,13 @@ type vipFacts struct {
 	terminals terminals
 }
 
-// portFacts is what the packet capture has shown of one port of a VIP. An attempt is a client's TCP handshake or UDP request.
+// portFacts is what the packet capture has shown of one port of a VIP. A UDP request counts as a handshake.
 type portFacts struct {
 	latest clientwatch.PortReport
-	recent []attempts // the clients' attempts within the last loss_time, one entry for each report that had any
+	recent []handshakes // the clients' handshakes within the last loss_time, one entry for each report that had any
 
-	completedAt time.Time // When an attempt last completed.
-	refusedAt   time.Time // When this host last refused an attempt, with a reset or an ICMP error.
+	completedAt time.Time // When a handshake last completed.
+	refusedAt   time.Time // When this host last refused a handshake, with a reset or an ICMP error.
 	fullAt      time.Time // When the accept queue was last full.
 	arrivals    arrivals  // When packets have arrived. This is recorded only for a TCP port in the service's `ports`.
 
@@ -41,13 +41,13 @@ type portFacts struct {
 	streams  streams
 
 	// Each of the next fields is a series of failures without a success between them. A completed handshake or UDP request clears all three.
-	failedAttempts     failures // the failed attempts that may be this host's fault; see ownFailures
+	failedHandshakes   failures // the failed handshakes that may be this host's fault; see ownFailures
 	stalledConnections failures
 	ignoredConnections failures // the connections that have stalled because this host does not answer them
 }
 
-// attempts counts the handshakes or UDP requests of one report.
-type attempts struct {
+// handshakes counts the handshakes of one report.
+type handshakes struct {
 	at        time.Time
 	all       int
 	completed int
@@ -63,7 +63,7 @@ type arrivals struct {
 	withoutProbes bool // Clients' packets have arrived at a time when no probes arrived.
 }
 
-// busyClients is the number of connections, or of attempts within seconds, that makes a port busy. If no packet arrives at a busy port for
+// busyClients is the number of connections, or of handshakes within seconds, that makes a port busy. If no packet arrives at a busy port for
 // loss_time, the packets are assumed to be dropped on their way.
 const busyClients = 3
 
@@ -97,7 +97,7 @@ func (w *Watch) record(v *vip, r *clientwatch.Report, now time.Time) (changed bo
 		failed := w.ownFailures(v, key, counts)
 		ignored := counts.Ignored && key.Number != 0
 		p.seen.streams.record(counts, failed, now, w.lossTime)
-		p.seen.recordAttempts(counts, failed, ignored, now, w.lossTime)
+		p.seen.recordHandshakes(counts, failed, ignored, now, w.lossTime)
 		p.seen.recordConnections(counts, ignored && !w.hasWorked, now, w.lossTime)
 		if key.Number != 0 && !key.UDP {
 			p.seen.recordArrivals(r.Senders[key], r.Before[key], now)
@@ -131,8 +131,8 @@ func discountUnlisted(key clientwatch.Port, counts clientwatch.PortReport) clien
 	return counts
 }
 
-// ownFailures returns how many attempts of a report may have failed because of this host. If the host has answered the SYN of a failed
-// attempt, the sender is a scanner, or a client without a return path. That is no reason to reset the connections of all other clients,
+// ownFailures returns how many handshakes of a report may have failed because of this host. If the host has answered the SYN of a failed
+// handshake, the sender is a scanner, or a client without a return path. That is no reason to reset the connections of all other clients,
 // unless no reply from this host is seen to reach any client.
 func (w *Watch) ownFailures(v *vip, key clientwatch.Port, counts clientwatch.PortReport) int {
 	mayBeDropped := counts.Ignored || counts.Direct || key.UDP
@@ -143,18 +143,18 @@ func (w *Watch) ownFailures(v *vip, key clientwatch.Port, counts clientwatch.Por
 	return counts.Refused
 }
 
-// recordAttempts adds the attempts of a report. The argument failed is the number that may have failed because of this host. A single
-// attempt is enough to count the port as failing if this host has refused it (with a reset or an ICMP error), or has not answered it at
+// recordHandshakes adds the handshakes of a report. The argument failed is the number that may have failed because of this host. A single
+// handshake is enough to count the port as failing if this host has refused it (with a reset or an ICMP error), or has not answered it at
 // all.
-func (f *portFacts) recordAttempts(r clientwatch.PortReport, failed int, ignored bool, now time.Time, lossTime time.Duration) {
+func (f *portFacts) recordHandshakes(r clientwatch.PortReport, failed int, ignored bool, now time.Time, lossTime time.Duration) {
 	listenerIsBack := f.latest.Listener == clientwatch.NoListener && r.Listener == clientwatch.Listens
 	if listenerIsBack {
-		f.forgetFailedAttempts()
+		f.forgetFailedHandshakes()
 	}
 	f.latest = r
-	f.recent = slices.DeleteFunc(f.recent, func(a attempts) bool { return now.Sub(a.at) >= lossTime })
+	f.recent = slices.DeleteFunc(f.recent, func(a handshakes) bool { return now.Sub(a.at) >= lossTime })
 	if all := r.Completed + r.Failed + r.Refused; all > 0 {
-		f.recent = append(f.recent, attempts{at: now, all: all, completed: r.Completed})
+		f.recent = append(f.recent, handshakes{at: now, all: all, completed: r.Completed})
 	}
 	if r.QueueFull {
 		f.fullAt = now
@@ -162,13 +162,13 @@ func (f *portFacts) recordAttempts(r clientwatch.PortReport, failed int, ignored
 	switch {
 	case r.Completed > 0:
 		f.completedAt = now
-		f.forgetFailedAttempts()
+		f.forgetFailedHandshakes()
 		f.forgetStalls()
 	case r.Refused > 0:
 		f.refusedAt = now
-		f.failedAttempts.add(now, true)
+		f.failedHandshakes.add(now, true)
 	case failed > 0:
-		f.failedAttempts.add(now, ignored)
+		f.failedHandshakes.add(now, ignored)
 	}
 }
 
@@ -200,7 +200,7 @@ func (f *portFacts) isIgnoredSinceBeforeWatch(r clientwatch.PortReport) bool {
 	return r.Unanswered > 1 && r.Listener == clientwatch.Listens && nothingHasWorked
 }
 
-func (f *portFacts) forgetFailedAttempts() { f.failedAttempts = failures{} }
+func (f *portFacts) forgetFailedHandshakes() { f.failedHandshakes = failures{} }
 
 func (f *portFacts) forgetStalls() {
 	f.stalledConnections = failures{}
@@ -213,7 +213,7 @@ func (f *portFacts) wasFull(now time.Time, lossTime time.Duration) bool {
 }
 
 // recordArrivals records whether clients' packets and probes arrive at a port, and whether the port is busy. It must be called after
-// recordAttempts, whose counts it reads.
+// recordHandshakes, whose counts it reads.
 func (f *portFacts) recordArrivals(senders clientwatch.Senders, before clientwatch.Established, now time.Time) {
 	if f.latest.Sampled { // Only a sample of this busy port's packets was captured, so assume that clients have sent some.
 		senders |= clientwatch.Clients

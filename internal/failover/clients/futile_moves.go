@@ -51,7 +51,7 @@ func (w *Watch) isMoveFutile(e cluster.ClientEvidence, in *Situation) bool {
 		return true
 	default:
 		othersAreServed := w.hasWorked && w.hasClients() && !v.hasLostPathProbes()
-		filterExplains := p.loss.inheritedFilter && (!p.hasSteadyAttempts() || w.isSameFailure(target{e.VIP, keyOf(e)}))
+		filterExplains := p.loss.inheritedFilter && (!p.hasSteadyHandshakes() || w.isSameFailure(target{e.VIP, keyOf(e)}))
 		return p.awaitsClients || ((p.loss.followsFailure || filterExplains) && othersAreServed)
 	}
 }
@@ -62,9 +62,9 @@ func (w *Watch) isMoveFutile(e cluster.ClientEvidence, in *Situation) bool {
 func (w *Watch) isSameFailure(at target) bool {
 	p := w.vips[at.vip].ports[at.port]
 	// With a new firewall allow list, terminals may reconnect to one port after the move, while an external monitor still fails at another
-	// port. The move has then repaired nothing. So new connections show a repair only if the failing port has more attempts than a monitor
+	// port. The move has then repaired nothing. So new connections show a repair only if the failing port has more handshakes than a monitor
 	// would make.
-	isCured := func(port cluster.ServicePort) bool { return w.worksHere(port, p.hasSteadyAttempts()) }
+	isCured := func(port cluster.ServicePort) bool { return w.worksHere(port, p.hasSteadyHandshakes()) }
 	isNoBetter := false
 	for _, failed := range p.loss.earlierFailures {
 		if !failed.MayInclude(at.servicePort()) {
@@ -91,7 +91,7 @@ func (w *Watch) worksHere(port cluster.ServicePort, clientsCount bool) bool {
 	case v.cutOff, p.verdict == cluster.ClientsCutOff:
 		return false
 	default:
-		clientsSucceed := !p.seen.failedAttempts.hasBegun() && p.verdict != cluster.ClientsFailing
+		clientsSucceed := !p.seen.failedHandshakes.hasBegun() && p.verdict != cluster.ClientsFailing
 		return clientsCount && clientsSucceed && (port.UDP || p.hasCompletedDuringLoss())
 	}
 }

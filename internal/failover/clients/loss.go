@@ -10,7 +10,7 @@ import (
 )
 
 // This file says what failing clients mean while the probes of their port are lost. A filter that drops the probes also drops scanners
-// and monitors. A node cannot tell their attempts from the attempts of real clients, so it does not try.
+// and monitors. A node cannot tell their handshakes from the handshakes of real clients, so it does not try.
 //
 // Capability: probe filter.
 
@@ -115,9 +115,9 @@ func (p *port) beginLoss(loss *Loss, key clientwatch.Port, now time.Time) {
 		p.loss.knownFilter = true
 		p.loss.inheritedFilter = loss.FilterCameWithService
 	}
-	if now.Sub(p.seen.failedAttempts.last) > timing.ClientRetry {
+	if now.Sub(p.seen.failedHandshakes.last) > timing.ClientRetry {
 		// Older failures happened while the probes passed, so they do not confirm this loss.
-		p.seen.forgetFailedAttempts()
+		p.seen.forgetFailedHandshakes()
 		if p.verdict == cluster.ClientsFailing && !p.seen.stalledConnections.proven {
 			p.verdict = p.seen.verdictWithoutFailures()
 		}
@@ -135,7 +135,7 @@ func (l *Loss) isKnownFilterAt(key clientwatch.Port) bool {
 // failuresConfirmLoss decides whether the failures at a port show that the loss of probes affects the clients too.
 //
 // Only a completed new connection proves that new connections work. If none has completed since the probes were lost, the first connection
-// attempt that this host drops or refuses confirms the loss. That holds however late the attempt comes, and however many old connections
+// handshake that this host drops or refuses confirms the loss. That holds however late the handshake comes, and however many old connections
 // work. If a new connection has completed, a filter against probes causes the loss. Failures then count only when traffic that was working
 // stops. Stalled connections confirm the loss only if no other connection has worked during the loss.
 //
@@ -154,7 +154,7 @@ func (w *Watch) failuresConfirmLoss(v *vip, key clientwatch.Port, now time.Time)
 		return false
 	}
 	stallsConfirm := p.seen.stalledConnections.proven && !w.anyPort((*port).hasWorkedDuringLoss)
-	return p.seen.failedAttempts.proven || stallsConfirm
+	return p.seen.failedHandshakes.proven || stallsConfirm
 }
 
 // hasNewConnection reports whether a new connection to a port has completed since its probes were lost. A UDP port has no probes of its
@@ -191,16 +191,16 @@ func (p *port) hasWorkedDuringLoss() bool {
 // Scripts: strangers-after-failover, strangers-at-new-filter, monitor-after-failover, terminals-are-awaited-once.
 func (v *vip) mustAwaitClients(p *port, now time.Time) bool {
 	isExplained := (p.loss.knownFilter || p.loss.followsFailure) && !v.hasLostPathProbes()
-	return isExplained && now.Sub(p.loss.since) < quietPause && !p.hasSteadyAttempts()
+	return isExplained && now.Sub(p.loss.since) < quietPause && !p.hasSteadyHandshakes()
 }
 
-// hasSteadyAttempts reports whether a port is tried more often than a monitor or a scanner would try it.
-func (p *port) hasSteadyAttempts() bool { return len(p.seen.recent) >= steadyReports }
+// hasSteadyHandshakes reports whether a port is tried more often than a monitor or a scanner would try it.
+func (p *port) hasSteadyHandshakes() bool { return len(p.seen.recent) >= steadyReports }
 
 // workHasStopped reports whether traffic or a listener that was working at a port has stopped. A filter against probes cannot cause that,
 // so the fault is real.
 func (w *Watch) workHasStopped(v *vip, p *port, now time.Time) bool {
-	streamStopped := p.seen.streams.haveStopped(p.seen.failedAttempts.first, v.seen.connections)
+	streamStopped := p.seen.streams.haveStopped(p.seen.failedHandshakes.first, v.seen.connections)
 	connectionsStopped := p.seen.ignoredConnections.proven || v.hasLostWayBack(p)
 	return streamStopped || connectionsStopped || p.lacksListener() || w.failsSincePathLoss(v, p, now)
 }
@@ -230,6 +230,6 @@ func (w *Watch) failsSincePathLoss(v *vip, p *port, now time.Time) bool {
 		seen := &other.seen
 		return seen.latest.Working > 0 || seen.workedAt.After(lingersUntil) || seen.completedAt.After(since)
 	})
-	failedAt := timing.Latest(p.seen.failedAttempts.last, p.seen.stalledConnections.last)
+	failedAt := timing.Latest(p.seen.failedHandshakes.last, p.seen.stalledConnections.last)
 	return !hasWorked && failedAt.After(since)
 }

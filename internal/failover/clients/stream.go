@@ -17,10 +17,10 @@ const (
 	steadyReports = 8
 	// pauseFactor says when a steady stream of new connections has ended: after a pause of this many times the stream's longest gap.
 	pauseFactor = 3
-	// minFailures is the least number of additional failed attempts that counts as a rise in the failures. It is 2, because a single failure
+	// minFailures is the least number of additional failed handshakes that counts as a rise in the failures. It is 2, because a single failure
 	// may be a lost packet.
 	minFailures = 2
-	// maxWeight is the highest number of attempts that one report counts for, so that a scanner's burst cannot hide a rise in the failures.
+	// maxWeight is the highest number of handshakes that one report counts for, so that a scanner's burst cannot hide a rise in the failures.
 	maxWeight = 4
 	// quietPause is how long quiet terminals may take to send again, and so to notice a failover.
 	quietPause = 40 * time.Second
@@ -36,7 +36,7 @@ type streams struct {
 	// (20 s), newer replaces older. So, except early in a watch, older is at least that old.
 	older, newer tally
 
-	completions []time.Time // The times of the latest completed attempts, at most steadyReports of them.
+	completions []time.Time // The times of the latest completed handshakes, at most steadyReports of them.
 
 	// At least busyClients connections have been working without a pause between these times.
 	busySince, busyUntil time.Time
@@ -45,7 +45,7 @@ type streams struct {
 	oldConnections success
 }
 
-// tally counts a port's attempts from the start of the watch until a time.
+// tally counts a port's handshakes from the start of the watch until a time.
 type tally struct {
 	at        time.Time
 	completed int
@@ -59,7 +59,7 @@ type success struct {
 	stopped      bool          // The stream has ended, and failures have taken its place.
 }
 
-// record adds a report. The argument failed is the number of attempts that may have failed because of this host.
+// record adds a report. The argument failed is the number of handshakes that may have failed because of this host.
 func (s *streams) record(r clientwatch.PortReport, failed int, now time.Time, lossTime time.Duration) {
 	if s.total.at.IsZero() {
 		s.older.at = now
@@ -131,7 +131,7 @@ func (s *streams) haveStopped(firstFailure time.Time, hasConnections bool) bool 
 	return s.newConnections.stopped || s.oldConnections.stopped
 }
 
-// haveFailuresRisen reports whether attempts have failed more than twice as often since this success as before it. Early in a watch, the
+// haveFailuresRisen reports whether handshakes have failed more than twice as often since this success as before it. Early in a watch, the
 // usual rate of failures from unwanted senders, such as scanners, is not known yet. The failures must then also number at least half of the
 // successes that the stream would have had in that time.
 func (last *success) haveFailuresRisen(total tally, hasConnections bool) bool {

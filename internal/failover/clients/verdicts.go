@@ -38,13 +38,13 @@ func (w *Watch) renewVerdicts(v *vip, now time.Time) (changed bool) {
 
 // renewVerdict derives a port's result from the outcomes of its clients' handshakes and requests. If the clients' packets no longer arrive,
 // the result is ClientsCutOff instead. The method changes the recorded facts in one case: at the end of an overload, it forgets the failed
-// attempts, and the history of successes that they are compared with.
+// handshakes, and the history of successes that they are compared with.
 func (p *port) renewVerdict(began, now time.Time, lossTime time.Duration) {
 	verdict := p.seen.judge(now, lossTime)
-	onlyAttemptsFail := verdict == cluster.ClientsFailing && !p.seen.stalledConnections.proven
-	if onlyAttemptsFail && p.verdict == cluster.ClientsOverloaded {
-		// The queue is no longer full. The attempts that failed while it was full do not prove a fault.
-		p.seen.forgetFailedAttempts()
+	onlyHandshakesFail := verdict == cluster.ClientsFailing && !p.seen.stalledConnections.proven
+	if onlyHandshakesFail && p.verdict == cluster.ClientsOverloaded {
+		// The queue is no longer full. The handshakes that failed while it was full do not prove a fault.
+		p.seen.forgetFailedHandshakes()
 		p.seen.streams = streams{}
 		verdict = cluster.ClientsUnknown
 	}
@@ -71,9 +71,9 @@ func (f *portFacts) judge(now time.Time, lossTime time.Duration) cluster.ClientV
 		return cluster.ClientsServed
 	case f.stalledConnections.proven:
 		return cluster.ClientsFailing
-	case f.failedAttempts.proven && f.wasFull(now, lossTime):
+	case f.failedHandshakes.proven && f.wasFull(now, lossTime):
 		return cluster.ClientsOverloaded
-	case f.failedAttempts.proven:
+	case f.failedHandshakes.proven:
 		return cluster.ClientsFailing
 	default:
 		return f.verdictWithoutFailures()

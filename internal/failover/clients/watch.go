@@ -134,7 +134,7 @@ func (w *Watch) describeFailures(v *vip) (failures map[clientwatch.Port]failure)
 		if failures == nil {
 			failures = map[clientwatch.Port]failure{}
 		}
-		failures[key] = failure{w.failsOnlyForNewConnections(v, key), p.hasSteadyAttempts(), w.hasWorked}
+		failures[key] = failure{w.failsOnlyForNewConnections(v, key), p.hasSteadyHandshakes(), w.hasWorked}
 	}
 	return failures
 }
@@ -148,8 +148,8 @@ func (w *Watch) Answers() bool {
 	for _, v := range w.vips {
 		for _, p := range v.ports {
 			latest := p.seen.latest
-			attemptsFail := p.seen.failedAttempts.hasBegun()
-			if attemptsFail || latest.Stalled+latest.Waiting > 0 {
+			handshakesFail := p.seen.failedHandshakes.hasBegun()
+			if handshakesFail || latest.Stalled+latest.Waiting > 0 {
 				return false
 			}
 			working += latest.Working

@@ -21,9 +21,9 @@ import (
 type Member struct {
 	view    *view.Service
 	last    *last.Result
-	health  *health.Service
-	export  *export.Service
-	fitness *fitness.Service
+	health  *health.Evaluator
+	export  *export.Verifier
+	fitness *fitness.Rater
 
 	exportFailed     bool      // this node's last attempt to advertise the service has failed
 	downEverywhere   bool      // the service was down on every node at the last evaluation
@@ -39,7 +39,7 @@ type Member struct {
 }
 
 // NewMember returns the state of a service that has had no fault. It has no effect on a service outside a colocated group.
-func NewMember(v *view.Service, previous *last.Result, h *health.Service, x *export.Service, f *fitness.Service) Member {
+func NewMember(v *view.Service, previous *last.Result, h *health.Evaluator, x *export.Verifier, f *fitness.Rater) Member {
 	return Member{view: v, last: previous, health: h, export: x, fitness: f}
 }
 

@@ -53,7 +53,7 @@ type probeLoss struct {
 //
 // Scripts: brief-losses-add-up, brief-losses-of-probes-move-nothing, line-keeps-going-silent, gateway-fails-over-and-back,
 // site-returns-before-its-wan.
-func (s *Service) trackLoss(v *view.Service, in *Facts, isDue, isShown bool) {
+func (s *Accountant) trackLoss(v *view.Service, in *Facts, isDue, isShown bool) {
 	if !in.Network.LinkFailedAt.IsZero() {
 		s.linkFailedAt = v.Now
 	}
@@ -70,9 +70,9 @@ func (s *Service) trackLoss(v *view.Service, in *Facts, isDue, isShown bool) {
 	s.trackShownLoss(v, isShown)
 }
 
-func (s *Service) beginLoss(v *view.Service, in *Facts) {
+func (s *Accountant) beginLoss(v *view.Service, in *Facts) {
 	since := v.Now.Add(-min(lossTime(v), timing.LossNoticed))
-	announced := in.Service.AnnouncingSince
+	announced := in.Observed.AnnouncingSince
 	routersJustReturned := in.Disconnected || v.Within(in.ReconnectedAt, timing.LSAInterval)
 	s.loss = probeLoss{
 		since:    since,
@@ -86,7 +86,7 @@ func (s *Service) beginLoss(v *view.Service, in *Facts) {
 }
 
 // endLoss adds the present loss, if there is one and it was an outage.
-func (s *Service) endLoss(v *view.Service, in *Facts) {
+func (s *Accountant) endLoss(v *view.Service, in *Facts) {
 	loss := &s.loss
 	if loss.since.IsZero() {
 		return
@@ -102,7 +102,7 @@ func (s *Service) endLoss(v *view.Service, in *Facts) {
 }
 
 // examineLoss looks for signs that the present loss concerns only probes.
-func (s *Service) examineLoss(v *view.Service, in *Facts) {
+func (s *Accountant) examineLoss(v *view.Service, in *Facts) {
 	loss := &s.loss
 	clientsAreServed, othersAreServed := loss.compare(v, in)
 	if clientsAreServed && !loss.isHarmless && v.Now.Sub(loss.since) < briefLimit(v) {
@@ -116,7 +116,7 @@ func (s *Service) examineLoss(v *view.Service, in *Facts) {
 }
 
 // trackShownLoss adds the time that the evidence has needed to show the present loss. It needs that again at each node that a search tries.
-func (s *Service) trackShownLoss(v *view.Service, isShown bool) {
+func (s *Accountant) trackShownLoss(v *view.Service, isShown bool) {
 	loss := &s.loss
 	loss.isShown = isShown
 	if !isShown {
@@ -135,7 +135,7 @@ func (s *Service) trackShownLoss(v *view.Service, isShown bool) {
 func longestDetection(v *view.Service) time.Duration { return briefLimit(v) + timing.ClientSample }
 
 // lossCounts reports whether the present loss is a brief outage, as far as is known.
-func (s *Service) lossCounts(v *view.Service) bool {
+func (s *Accountant) lossCounts(v *view.Service) bool {
 	loss := &s.loss
 	if loss.since.IsZero() || loss.isHarmless || loss.isDoubtful() || v.Now.Sub(s.account.budgetBegan) < timing.GapMemory {
 		return false
@@ -152,7 +152,7 @@ func (l *probeLoss) isDoubtful() bool { return l.lostLink && !l.isShared }
 
 // isLost reports whether probes of a VIP that used to pass are lost, on the way there or through an announcer's gateway.
 func isLost(v *view.Service, in *Facts, vip netip.Prefix) bool {
-	path := in.Service.Paths[vip]
+	path := in.Observed.Paths[vip]
 	return path.PortLost() || (path.EverAnswered && path.RouteLost()) || (lacksGateway(in, vip) && !isProbedFromOtherSite(v))
 }
 
@@ -168,7 +168,7 @@ func isProbedFromOtherSite(v *view.Service) bool {
 }
 
 func lacksGateway(in *Facts, vip netip.Prefix) bool {
-	return !in.Service.AnnouncingSince.IsZero() && in.Network.WayOut(vip).Gateway.Lasts()
+	return !in.Observed.AnnouncingSince.IsZero() && in.Network.WayOut(vip).Gateway.Lasts()
 }
 
 // compare checks the loss against the clients and the other nodes' probes, and reports which of them succeed. At the end of a
@@ -204,7 +204,7 @@ func surveyPeers(v *view.Service, in *Facts, vip netip.Prefix) (r peerReports) {
 		state := peer.Service(v.Name)
 		isSitePeer := !v.Node.IsRemote(peer.Name)
 		if state.Serving {
-			r.serveThisSite = r.serveThisSite || isSitePeer || slices.Contains(in.Service.Paths[vip].Nodes, peer.Name)
+			r.serveThisSite = r.serveThisSite || isSitePeer || slices.Contains(in.Observed.Paths[vip].Nodes, peer.Name)
 			r.serveAnySite = r.serveAnySite || v.SameScope(peer)
 		}
 		if theirs, isKnown := state.PathTo(vip); isKnown {
@@ -234,5 +234,5 @@ func hasRouteInSite(v *view.Service, in *Facts) bool {
 			return true
 		}
 	}
-	return !in.Service.AnnouncingSince.IsZero()
+	return !in.Observed.AnnouncingSince.IsZero()
 }

@@ -15,7 +15,7 @@ import (
 // trackCutOff counts a brief silence of another site that has a route, while this site has one too. The branches that follow the other
 // route fail or are reset meanwhile, and this site's probes of the VIP do not show that. But the routers may also have taken those branches
 // here at once. So the silence counts towards the budget, and the availability report has it as unknown time.
-func (s *Service) trackCutOff(v *view.Service, in *Facts) {
+func (s *Accountant) trackCutOff(v *view.Service, in *Facts) {
 	var site string
 	var isSilent bool
 	for peer := range v.Node.Peers {

@@ -26,13 +26,13 @@ type Planner struct {
 	Ready    bool
 	Running  string // the subject of the drill in progress
 	Inputs   services.Inputs
-	Services map[string]*Service
+	Services map[string]*Subject
 	Cover    dns.Cover
 	History  []Record // the finished drills, oldest first
 }
 
-// Service is what a Planner knows about one service.
-type Service struct {
+// Subject is what a Planner knows about one service.
+type Subject struct {
 	Conf      *config.Service
 	Plan      services.Decision
 	Reachable bool // a router has a route, and no node's path probes are lost

@@ -24,9 +24,9 @@ func newPlanner(t *testing.T, text string, overrides ...services.Intent) *Planne
 	in.Self = "a1"
 	in.Intents = overrides
 	r.node.Overrides = overrides
-	p := &Planner{Node: *r.node, Ready: true, Inputs: services.SteadyState(in), Services: map[string]*Service{}, Cover: r.dns.Cover()}
+	p := &Planner{Node: *r.node, Ready: true, Inputs: services.SteadyState(in), Services: map[string]*Subject{}, Cover: r.dns.Cover()}
 	for _, d := range services.Decide(p.Inputs).Decisions {
-		p.Services[d.Service] = &Service{Conf: r.services[d.Service].Model.Conf, Plan: d, Reachable: true, Steered: r.dns.Requires(d.Service)}
+		p.Services[d.Service] = &Subject{Conf: r.services[d.Service].Model.Conf, Plan: d, Reachable: true, Steered: r.dns.Requires(d.Service)}
 	}
 	return p
 }

@@ -19,7 +19,7 @@ import (
 
 // vipForBackup returns an unreachable VIP whose traffic a route of this node could attract, or the zero value. The argument othersFirst is
 // true if some announcer has yet to check whether its own route causes the loss. Only a confirmed loss counts then.
-func (s *Service) vipForBackup(othersFirst bool) netip.Prefix {
+func (s *Analyser) vipForBackup(othersFirst bool) netip.Prefix {
 	activeInThisSite := func(node string) bool {
 		return !s.view.Node.IsRemote(node) && s.view.PeerState(node).Handover == cluster.HandoverNone
 	}
@@ -38,7 +38,7 @@ func (s *Service) vipForBackup(othersFirst bool) netip.Prefix {
 
 // onlyOtherSitesReach reports whether the path probes of a VIP are answered only for peers in other sites, and this site's routers
 // advertise no route to the VIP. This node's loss then counts as evidence, although its own probes of the VIP have never been answered.
-func (s *Service) onlyOtherSitesReach(vip netip.Prefix) bool {
+func (s *Analyser) onlyOtherSitesReach(vip netip.Prefix) bool {
 	reached := false
 	for peer := range s.view.Node.LivePeers {
 		if theirs, _ := s.ReportOf(peer, vip); len(theirs.Nodes) > 0 {
@@ -60,7 +60,7 @@ func (s *Service) onlyOtherSitesReach(vip netip.Prefix) bool {
 // Without this rule, the active node could remain a black hole for its own site, with nobody left to notice.
 //
 // Script: black-hole-without-observer.
-func (s *Service) backupHidesLoss(vip netip.Prefix) bool {
+func (s *Analyser) backupHidesLoss(vip netip.Prefix) bool {
 	peerIsBackup := false
 	for peer := range s.view.Node.LivePeers {
 		theirs, known := s.ReportOf(peer, vip)
@@ -82,7 +82,7 @@ func (s *Service) backupHidesLoss(vip netip.Prefix) bool {
 // Without this rule, the backup would hide for ever that its site cannot reach the active node, and no other node would be tried.
 //
 // Script: failing-backup-hides-no-dark-site.
-func (s *Service) FailingBackup() string {
+func (s *Analyser) FailingBackup() string {
 	for peer := range s.view.Node.LivePeers {
 		state := peer.Service(s.view.Name)
 		if !state.Backup || state.Code != services.CodeSteppedDown || s.countsAsSitePeer(peer.Name) || !s.view.SameScope(peer) {
@@ -165,7 +165,7 @@ func (j judge) dependsOnBackup(vip netip.Prefix) bool {
 
 // siteReaches reports whether the probes of a node in an announcer's site reach a VIP at that announcer. The announcer's own probes bypass
 // its firewall, so they count only while no other node of its site reports a loss.
-func (s *Service) siteReaches(announcer *cluster.NodeView, vip netip.Prefix) bool {
+func (s *Analyser) siteReaches(announcer *cluster.NodeView, vip netip.Prefix) bool {
 	reachesItself := false
 	// The caller has found that this node's probes do not reach the announcer. In the announcer's site, that contradicts the announcer's own
 	// probes.
@@ -189,7 +189,7 @@ func (s *Service) siteReaches(announcer *cluster.NodeView, vip netip.Prefix) boo
 }
 
 // CountServed adds to e the number of ports that work in each site. The argument `own` is what this node sees of its clients' traffic.
-func (s *Service) CountServed(e *search.Evidence, own []cluster.ClientEvidence) {
+func (s *Analyser) CountServed(e *search.Evidence, own []cluster.ClientEvidence) {
 	for _, vip := range s.view.VIPs() {
 		s.countServed(vip, e, own)
 	}
@@ -207,7 +207,7 @@ func (s *Service) CountServed(e *search.Evidence, own []cluster.ClientEvidence) 
 // Without this rule, a backup route that works would be undone because an unrelated site was cut off at the same time.
 //
 // Script: backup-beside-unrelated-cut.
-func (s *Service) countServed(vip netip.Prefix, e *search.Evidence, own []cluster.ClientEvidence) {
+func (s *Analyser) countServed(vip netip.Prefix, e *search.Evidence, own []cluster.ClientEvidence) {
 	all := max(1, len(s.view.Model.Conf.Ports))
 	bySite := map[string]int{}
 	for node, report := range s.allReports(vip) {
@@ -246,7 +246,7 @@ func (s *Service) countServed(vip netip.Prefix, e *search.Evidence, own []cluste
 
 // portsServedAt returns the number of ports of a VIP on which the answering node serves clients. It returns 0 unless exactly one node
 // answers the path probes.
-func (s *Service) portsServedAt(answering []string, vip netip.Prefix, own []cluster.ClientEvidence) int {
+func (s *Analyser) portsServedAt(answering []string, vip netip.Prefix, own []cluster.ClientEvidence) int {
 	switch {
 	case len(answering) != 1:
 		return 0

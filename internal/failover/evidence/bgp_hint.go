@@ -84,7 +84,7 @@ func (j judge) announcementOf(peer *cluster.NodeView, state *cluster.ServiceStat
 // rankInRouters returns the best rank of this node's route that the routers may still be using. For [timing.LossConfirm] after the rank has
 // become worse, that is the previous rank. Otherwise, with several announcers, this node would conclude that a peer's route is lost when
 // this node's earlier route merely hides it. This node would then change its route again and again.
-func (s *Service) rankInRouters() int {
+func (s *Analyser) rankInRouters() int {
 	rank := s.facts.OwnRank
 	if rank.Previous < rank.Current && s.view.Within(rank.ChangedAt, timing.LossConfirm) {
 		return rank.Previous
@@ -117,7 +117,7 @@ func (j judge) tookOverWithinSite(peer *cluster.NodeView) bool {
 // the site of b1.
 //
 // Scripts: site-preference, site-preference-unheard.
-func (s *Service) mayBeSitePreference(node string) bool {
+func (s *Analyser) mayBeSitePreference(node string) bool {
 	vip := s.view.VIPs()[0]
 	for peer := range s.view.Node.Peers {
 		fromPeer := func(r observed.ReceivedRoute) bool { return r.Node == peer.Name }
@@ -229,7 +229,7 @@ func (j judge) awaitArrival(node string, claim announcement) (pending bool) {
 }
 
 // arrived reports whether a router advertises the peer's route, or a third node's route that may hide it.
-func (s *Service) arrived(node string, claim announcement) bool {
+func (s *Analyser) arrived(node string, claim announcement) bool {
 	return s.facts.AnyReceived(func(route observed.ReceivedRoute) bool {
 		return !route.Withdrawn && route.Node != s.self() && (route.Node == node || route.Rank <= claim.rank)
 	})
@@ -237,7 +237,7 @@ func (s *Service) arrived(node string, claim announcement) bool {
 
 // expectedSince returns the time from which the routers could have advertised a peer's route to this node. It returns zero if they cannot
 // be expected to: some router has never advertised a peer's route, or its session has been down for accept_timeout.
-func (s *Service) expectedSince(shared []observed.SharedRouter, since time.Time) time.Time {
+func (s *Analyser) expectedSince(shared []observed.SharedRouter, since time.Time) time.Time {
 	for _, router := range shared {
 		if !router.Conf.Tells(s.view.Model.Conf.Of()) {
 			continue

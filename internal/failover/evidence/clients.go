@@ -22,7 +22,7 @@ import (
 // Without this rule, a last resort that is repaired while no other node runs would stay stepped down, with a critical alarm.
 //
 // Script: clients-end-step-down.
-func (s *Service) ForClients(own *Own, suspected []netip.Prefix) (in clients.Situation) {
+func (s *Analyser) ForClients(own *Own, suspected []netip.Prefix) (in clients.Situation) {
 	if !own.Act.Announcing() {
 		return in
 	}
@@ -67,7 +67,7 @@ func (s *Service) ForClients(own *Own, suspected []netip.Prefix) (in clients.Sit
 }
 
 // anyLivePeer reports whether the state of some live peer matches.
-func (s *Service) anyLivePeer(match func(cluster.ServiceState) bool) bool {
+func (s *Analyser) anyLivePeer(match func(cluster.ServiceState) bool) bool {
 	for peer := range s.view.Node.LivePeers {
 		if match(peer.Service(s.view.Name)) {
 			return true
@@ -79,7 +79,7 @@ func (s *Service) anyLivePeer(match func(cluster.ServiceState) bool) bool {
 // earlierFailures returns the failed ports of each peer whose attempt has failed. The result onlyNewConnections is true if at least one
 // attempt has failed, and in every failed attempt only new connections failed, while established connections worked. Each of those attempts
 // must also be in the first round, because by a later round even terminals that rarely send have had enough time to reconnect.
-func (s *Service) earlierFailures() (failures []cluster.FailedPorts, onlyNewConnections bool) {
+func (s *Analyser) earlierFailures() (failures []cluster.FailedPorts, onlyNewConnections bool) {
 	onlyNewConnections = true
 	for peer := range s.view.Node.LivePeers {
 		state := peer.Service(s.view.Name)
@@ -93,7 +93,7 @@ func (s *Service) earlierFailures() (failures []cluster.FailedPorts, onlyNewConn
 
 // lossOf merges the losses that all nodes report as evidence at one VIP. The result lists ports only if each of those nodes has lost single
 // ports. If some node has lost the whole VIP, the list is nil, which stands for all ports.
-func (s *Service) lossOf(vip netip.Prefix) (loss clients.Loss, lost bool) {
+func (s *Analyser) lossOf(vip netip.Prefix) (loss clients.Loss, lost bool) {
 	loss.VIP = vip
 	allPorts := false
 	for node, report := range s.allReports(vip) {
@@ -122,7 +122,7 @@ func (s *Service) lossOf(vip netip.Prefix) (loss clients.Loss, lost bool) {
 
 // unheardLossConfirmed reports whether an unheard node's loss has lasted for loss_time, including the time that the node needed to notice
 // it.
-func (s *Service) unheardLossConfirmed() bool {
+func (s *Analyser) unheardLossConfirmed() bool {
 	return s.view.Elapsed(s.facts.UnheardLossSince, s.lossTime()-timing.LossNoticed)
 }
 
@@ -135,7 +135,7 @@ func (s *Service) unheardLossConfirmed() bool {
 // Without this rule, a firewall rule against service probes would move a service whose clients work.
 //
 // Script: clients-outrank-probes.
-func (s *Service) peerServesClients(vip netip.Prefix) bool {
+func (s *Analyser) peerServesClients(vip netip.Prefix) bool {
 	if s.anyPeerSees(vip, cluster.ClientsFailing) {
 		return false
 	}
@@ -154,7 +154,7 @@ func (s *Service) peerServesClients(vip netip.Prefix) bool {
 }
 
 // anyPeerSees reports whether a peer reports the given result for the clients of a VIP.
-func (s *Service) anyPeerSees(vip netip.Prefix, verdict cluster.ClientVerdict) bool {
+func (s *Analyser) anyPeerSees(vip netip.Prefix, verdict cluster.ClientVerdict) bool {
 	return s.anyLivePeer(func(state cluster.ServiceState) bool { return countPorts(state.Clients, vip, verdict) > 0 })
 }
 
@@ -170,7 +170,7 @@ func countPorts(evidence []cluster.ClientEvidence, vip netip.Prefix, verdict clu
 
 // LacksObserver reports whether a failure of a VIP would go unnoticed by probes: no live peer reports a probe result for the VIP, and this
 // node's own probes show no loss that counts as evidence.
-func (s *Service) LacksObserver(vip netip.Prefix) bool {
+func (s *Analyser) LacksObserver(vip netip.Prefix) bool {
 	for peer := range s.view.Node.LivePeers {
 		if _, known := s.ReportOf(peer, vip); known {
 			return false

@@ -22,11 +22,11 @@ import (
 // Capability: probes.
 
 // RoutedToPeer reports whether a router advertises another node's route for some VIP.
-func (s *Service) RoutedToPeer() bool { return s.facts.AnyReceived(s.net.IsFromPeer) }
+func (s *Analyser) RoutedToPeer() bool { return s.facts.AnyReceived(s.net.IsFromPeer) }
 
 // LeadsToAnotherHost reports whether another host answers the probes, or a router advertises a peer's route and the probes do not
 // contradict it.
-func (s *Service) LeadsToAnotherHost() bool {
+func (s *Analyser) LeadsToAnotherHost() bool {
 	answered := s.facts.AnyPath(func(p *observed.Path) bool { return p.Responds() || observed.ContainsOther(p.Nodes, s.self()) })
 	return answered || (s.RoutedToPeer() && !s.RouteIsLost())
 }
@@ -41,7 +41,7 @@ func (s *Service) LeadsToAnotherHost() bool {
 // wait for gossip from that peer for ever, and never fail back.
 //
 // Script: boot-beside-dead-peer.
-func (s *Service) LeadsToHeardAnnouncer() bool {
+func (s *Analyser) LeadsToHeardAnnouncer() bool {
 	announces := func(node string) bool { return slices.Contains(s.view.Announcers(), s.view.Node.Peer(node)) }
 	return s.facts.AllPaths(func(p *observed.Path) bool {
 		if len(p.Nodes) == 0 {
@@ -60,7 +60,7 @@ func (s *Service) LeadsToHeardAnnouncer() bool {
 // Without this rule, a failed successor or one with a closed port would end a handover, because such a node answers path probes too.
 //
 // Scripts: failed-peer-is-no-proof, drain-onto-closed-port.
-func (s *Service) leadsToHealthyPeers(vip netip.Prefix) bool {
+func (s *Analyser) leadsToHealthyPeers(vip netip.Prefix) bool {
 	unfit := func(node string) bool {
 		state := s.view.PeerState(node)
 		return !state.Announcing || state.Fitness < services.Stuck
@@ -91,14 +91,14 @@ func (s *Service) leadsToHealthyPeers(vip netip.Prefix) bool {
 }
 
 // DrawsTraffic reports whether the routers send this node's probes back to this node.
-func (s *Service) DrawsTraffic() bool {
+func (s *Analyser) DrawsTraffic() bool {
 	return s.facts.AnyPath(func(p *observed.Path) bool { return p.LeadsTo(s.self(), s.self()) })
 }
 
 // HasAllClients reports whether the probes of every node arrive at the node that the argument `server` names, and the newest route has had
 // the time `wait` to spread. With several announcers, only the probes from this site count, because another site may have its own
 // announcer.
-func (s *Service) HasAllClients(own *Own, server string, wait time.Duration) bool {
+func (s *Analyser) HasAllClients(own *Own, server string, wait time.Duration) bool {
 	for _, vip := range s.view.VIPs() {
 		for node, report := range s.allReports(vip) {
 			harmlessLoss := report.Lost() && !mayBeDark(report)

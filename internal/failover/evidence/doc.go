@@ -7,7 +7,7 @@
 //
 // # Order of the steps
 //
-// [Service.Update] runs these steps in each evaluation. A step reads the facts, the results of the steps before it, and the conclusions
+// [Analyser.Update] runs these steps in each evaluation. A step reads the facts, the results of the steps before it, and the conclusions
 // that the peers have gossiped. The few steps that read a later step's result get the result of the previous evaluation.
 //
 //  1. judgePeerRoutes: is each peer's route in the routers? (hints.go, silent_host.go)

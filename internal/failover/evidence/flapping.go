@@ -89,7 +89,7 @@ func (j judge) recordBriefLosses(vip netip.Prefix, isLost bool) {
 // wasLineGap reports whether the latest loss of a VIP's probes has ended within a second, and has come with a silence of the whole other
 // site that answers them. The briefest losses end before that silence is known, so they all count if the route there is not new, and a
 // site peer of the announcer can judge them better.
-func (s *Service) wasLineGap(vip netip.Prefix) bool {
+func (s *Analyser) wasLineGap(vip netip.Prefix) bool {
 	path := s.path(vip)
 	if path == nil || path.IsLost() || s.view.Now.Sub(path.LostAt) > timing.LineGap || s.lossVerdicts[vip].followsClosely {
 		return false
@@ -108,7 +108,7 @@ func (s *Service) wasLineGap(vip netip.Prefix) bool {
 }
 
 // hasSitePeer reports whether another candidate runs in a peer's site.
-func (s *Service) hasSitePeer(node string) bool {
+func (s *Analyser) hasSitePeer(node string) bool {
 	return slices.ContainsFunc(s.view.Model.Conf.Order, func(name string) bool {
 		other := s.view.Node.Peer(name)
 		if other == nil || name == node || other.Site != s.view.Node.SiteOf(node) {
@@ -120,19 +120,19 @@ func (s *Service) hasSitePeer(node string) bool {
 
 // mayMoveForRecurrence applies tried.MayMoveFor to a loss that recurs. No move helps while this LAN's routers keep failing; LANKeepsFailing
 // decides then.
-func (s *Service) mayMoveForRecurrence(vip netip.Prefix) bool {
+func (s *Analyser) mayMoveForRecurrence(vip netip.Prefix) bool {
 	announcers := s.path(vip).LastReached
 	blamesLAN := s.lanGaps.Reach(&s.view.Clock, suspectLANGaps*s.lossTime())
 	return !blamesLAN && s.tried.MayMoveFor(control.SignBriefLosses, announcers, s.tried.SuccessorsOf(announcers...))
 }
 
 // hasFrequentLANGaps reports whether the failures of this LAN's routers have added up to a standby's limit.
-func (s *Service) hasFrequentLANGaps() bool {
+func (s *Analyser) hasFrequentLANGaps() bool {
 	return s.lanGaps.Reach(&s.view.Clock, standbyLANGaps*s.lossTime())
 }
 
 // sitePeerReachesItself reports whether the routers of this site return an announcer's path probes of a VIP to that announcer.
-func (s *Service) sitePeerReachesItself(vip netip.Prefix) bool {
+func (s *Analyser) sitePeerReachesItself(vip netip.Prefix) bool {
 	return slices.ContainsFunc(s.view.Announcers(), func(peer *cluster.NodeView) bool {
 		theirs, _ := s.ReportOf(peer, vip)
 		return peer.Liveness == cluster.Alive && s.countsAsSitePeer(peer.Name) && slices.Contains(theirs.Nodes, peer.Name)
@@ -141,7 +141,7 @@ func (s *Service) sitePeerReachesItself(vip netip.Prefix) bool {
 
 // hasFrequentLosses reports whether the brief losses of some VIP add up to half of loss_time. The caller then probes at the fast rate. At
 // the steady rate, a brief loss is missed or measured too short, and may be over before the announcer has examined its clients' traffic.
-func (s *Service) hasFrequentLosses() bool {
+func (s *Analyser) hasFrequentLosses() bool {
 	return slices.ContainsFunc(s.view.VIPs(), func(vip netip.Prefix) bool {
 		gaps := &s.lossVerdicts[vip].briefLosses
 		return gaps.HasAny() && gaps.Reach(&s.view.Clock, s.lossTime()/2)
@@ -162,13 +162,13 @@ func (s *Service) hasFrequentLosses() bool {
 //
 // Scripts: gateway-flaps, gateway-gaps-are-forgotten, lan-routes-flap, router-stalls-repeatedly, gateway-filter-flaps,
 // flapping-filter-keeps-no-standby-out.
-func (s *Service) LANKeepsFailing(givenUp bool) bool {
+func (s *Analyser) LANKeepsFailing(givenUp bool) bool {
 	isBackup := s.view.Reported(s.self()).Backup
 	return s.lanGapsReachLimit(givenUp) && !isBackup && s.tried.MayLeaveSiteFor(control.SignUnsteadyRouters)
 }
 
 // TrackLANGaps adds up the failures of this LAN's routers. The argument givenUp says that this node treats its routers as lost already.
-func (s *Service) TrackLANGaps(givenUp bool, own *clients.Decision) {
+func (s *Analyser) TrackLANGaps(givenUp bool, own *clients.Decision) {
 	isOut := slices.ContainsFunc(s.view.VIPs(), func(vip netip.Prefix) bool { return s.isInLANGap(vip, givenUp, own) })
 	s.isInLANGapNow = isOut
 	hadGaps := s.lanGaps.HasAny()
@@ -186,7 +186,7 @@ func (s *Service) TrackLANGaps(givenUp bool, own *clients.Decision) {
 	}
 }
 
-func (s *Service) lanGapsReachLimit(givenUp bool) bool {
+func (s *Analyser) lanGapsReachLimit(givenUp bool) bool {
 	limit := announcerLANGaps * s.lossTime()
 	if isStandby := s.facts.AnnouncingSince.IsZero(); isStandby || givenUp {
 		limit = standbyLANGaps * s.lossTime()
@@ -196,7 +196,7 @@ func (s *Service) lanGapsReachLimit(givenUp bool) bool {
 
 // IsNeededBetweenGaps reports whether this LAN keeps failing, every candidate is heard, and the other site's announcers have given up.
 // The pauses between the gaps may then be too short for this node to wait for gossip in them.
-func (s *Service) IsNeededBetweenGaps() bool {
+func (s *Analyser) IsNeededBetweenGaps() bool {
 	mayServe := func(peer *cluster.NodeView) bool {
 		return !s.view.Node.IsRemote(peer.Name) || peer.Service(s.view.Name).Fitness > services.Stuck
 	}
@@ -208,7 +208,7 @@ func (s *Service) IsNeededBetweenGaps() bool {
 
 // announcersThatFailThisLAN returns the announcers at which the clients behind this LAN's unsteady routers are known to fail: this node, or
 // those of the other sites if the move there has not helped.
-func (s *Service) announcersThatFailThisLAN() (nodes []string) {
+func (s *Analyser) announcersThatFailThisLAN() (nodes []string) {
 	if !s.facts.AnnouncingSince.IsZero() {
 		return []string{s.self()}
 	}
@@ -224,11 +224,11 @@ func (s *Service) announcersThatFailThisLAN() (nodes []string) {
 }
 
 // LANFails reports whether this LAN's routers seemed to fail at the last call of TrackLANGaps.
-func (s *Service) LANFails() bool { return s.isInLANGapNow }
+func (s *Analyser) LANFails() bool { return s.isInLANGapNow }
 
 // isInLANGap reports whether a VIP fails now because of this LAN: the gateway forwards nothing, the OSPF routes are missing, or the router
 // forwards nothing.
-func (s *Service) isInLANGap(vip netip.Prefix, givenUp bool, own *clients.Decision) bool {
+func (s *Analyser) isInLANGap(vip netip.Prefix, givenUp bool, own *clients.Decision) bool {
 	gatewayFails := !s.gatewayFailsSince(vip).IsZero() && !s.otherSiteConnectsHere(vip)
 	routesAreLost := s.routeGap(vip).Lasts() && (givenUp || len(own.Failed) > 0 || s.isLostWithLANRoutes(vip))
 	// The lost probes of the VIP are noticed sooner than the router's failure that causes them. So once the routers have failed before, a new
@@ -241,7 +241,7 @@ func (s *Service) isInLANGap(vip netip.Prefix, givenUp bool, own *clients.Decisi
 
 // isCutOffFromAnnouncers reports whether there are announcers, all of them are in other sites, and none of their uplinks has answered this
 // node's probes for longer than a brief failure of the routers would explain.
-func (s *Service) isCutOffFromAnnouncers() bool {
+func (s *Analyser) isCutOffFromAnnouncers() bool {
 	mayBeReached := func(peer *cluster.NodeView) bool {
 		return !s.view.Node.IsRemote(peer.Name) || !s.view.Elapsed(s.net.ProbesOf(peer.Name).UplinkLostAt, s.longestGap())
 	}
@@ -250,18 +250,18 @@ func (s *Service) isCutOffFromAnnouncers() bool {
 }
 
 // longestGap is how long gossip or probes may stay away because of one brief failure of the routers.
-func (s *Service) longestGap() time.Duration { return s.stallTime() + timing.Rejoin }
+func (s *Analyser) longestGap() time.Duration { return s.stallTime() + timing.Rejoin }
 
 // ForgetCutOffs takes an operator's word that the line between the sites is steady.
-func (s *Service) ForgetCutOffs() { s.cutOffs = cutOffs{} }
+func (s *Analyser) ForgetCutOffs() { s.cutOffs = cutOffs{} }
 
 // LANWasUnsteady reports whether this LAN's routers have failed lately, or its routes have changed.
-func (s *Service) LANWasUnsteady() bool {
+func (s *Analyser) LANWasUnsteady() bool {
 	return s.lanGaps.HasAny() || slices.ContainsFunc(s.view.VIPs(), s.lanRoutesChangedLately)
 }
 
 // LineWasUnsteady reports whether the line to a node's site has been silent within GapMemory.
-func (s *Service) LineWasUnsteady(node string) bool {
+func (s *Analyser) LineWasUnsteady(node string) bool {
 	line := s.net.Lines[s.view.Node.SiteOf(node)]
 	return line.WasSilentAfter(s.view.Now.Add(-timing.GapMemory))
 }

@@ -67,7 +67,7 @@ func (j judge) trackCutOffs() {
 }
 
 // silentSiteWithRoute returns a site that is silent now, and that had a regular route in this node's election when it was last heard.
-func (s *Service) silentSiteWithRoute() (site string, found bool) {
+func (s *Analyser) silentSiteWithRoute() (site string, found bool) {
 	for peer := range s.view.Node.Peers {
 		if s.net.Lines[peer.Site].SilentSince.IsZero() || peer.Liveness == cluster.Left {
 			continue
@@ -81,7 +81,7 @@ func (s *Service) silentSiteWithRoute() (site string, found bool) {
 
 // keepsBeingCutOffSince returns since when trackCutOffs has asked for a route in this site. It returns zero if a node outside the site
 // that keeps going silent is elected.
-func (s *Service) keepsBeingCutOffSince(d *services.Decision) time.Time {
+func (s *Analyser) keepsBeingCutOffSince(d *services.Decision) time.Time {
 	if s.cutOffs.reachedAt.IsZero() {
 		return time.Time{}
 	}
@@ -94,7 +94,7 @@ func (s *Service) keepsBeingCutOffSince(d *services.Decision) time.Time {
 }
 
 // lacksRouteInBriefCutOffs reports whether brief silences have added up, and no node of this site has announced for them yet.
-func (s *Service) lacksRouteInBriefCutOffs(d *services.Decision) bool {
+func (s *Analyser) lacksRouteInBriefCutOffs(d *services.Decision) bool {
 	if !s.cutOffs.addedUp || s.cutOffs.count > 0 || s.keepsBeingCutOffSince(d).IsZero() {
 		return false
 	}

@@ -13,7 +13,7 @@ const longestGap = 4*time.Second + timing.Rejoin
 
 func TestOtherSiteCanServe(t *testing.T) {
 	onlyB1 := inTurn(steady("b1"), says("b2", unhealthy))
-	check(t, func(w *world) bool { return w.mayLeaveSiteFor(control.SignUnsteadyRouters) },
+	check(t, func(w *world) bool { return w.tried.MayLeaveSiteFor(control.SignUnsteadyRouters) },
 		when("a node there is fit", true, onlyB1),
 		when("… and has just gone silent", true, onlyB1, dies("b1"), wait(longestGap-time.Millisecond)),
 		when("… and stays silent", false, onlyB1, dies("b1"), wait(longestGap)),

@@ -26,7 +26,7 @@ type foreignVerdict struct {
 }
 
 // ApplyForeignRoutes records the routes to a VIP that come from outside the cluster, and reports whether they have changed.
-func (s *Service) ApplyForeignRoutes(vip netip.Prefix, routes string) (changed bool) {
+func (s *Analyser) ApplyForeignRoutes(vip netip.Prefix, routes string) (changed bool) {
 	verdict := s.lossVerdicts[vip]
 	if verdict == nil || verdict.foreign.routes == routes {
 		return false
@@ -53,7 +53,7 @@ func (s *Service) ApplyForeignRoutes(vip netip.Prefix, routes string) (changed b
 // loss, or a firewall would be blamed for it.
 //
 // Script: foreign-route.
-func (s *Service) isDiverted(vip netip.Prefix) bool {
+func (s *Analyser) isDiverted(vip netip.Prefix) bool {
 	f := &s.lossVerdicts[vip].foreign
 	answered := len(s.path(vip).Nodes) > 0
 	s.view.TrackSince(&f.passingSince, f.routes != "" && answered)
@@ -70,7 +70,7 @@ func (s *Service) isDiverted(vip netip.Prefix) bool {
 
 // isDivertedToo reports whether a peer's lost path probes are explained by a route from outside the cluster that attracts this node's
 // probes too. The peer itself may not know of that route.
-func (s *Service) isDivertedToo(report *cluster.Path) bool {
+func (s *Analyser) isDivertedToo(report *cluster.Path) bool {
 	if len(report.Nodes) > 0 {
 		return false
 	}

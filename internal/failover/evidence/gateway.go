@@ -32,7 +32,7 @@ type gatewayVerdict struct {
 
 // gatewayGap returns the latest period in which the path probes through the host's gateway were lost. It returns the zero value if the
 // gateway dropped only those probes, and forwarded other packets.
-func (s *Service) gatewayGap(vip netip.Prefix) observed.Gap {
+func (s *Analyser) gatewayGap(vip netip.Prefix) observed.Gap {
 	gap := s.net.WayOut(vip).Gateway
 	if verdict := &s.lossVerdicts[vip].gateway; verdict.isFilter && verdict.began.Equal(gap.Began) {
 		return observed.Gap{}
@@ -67,7 +67,7 @@ func (j judge) judgeGateway(vip netip.Prefix) {
 
 // otherSiteConnectsHere reports whether the service probes of a node in another site connect to a node of this site. The node in the other
 // site must still answer this node's probes, because its gossip may have been lost together with the gateway.
-func (s *Service) otherSiteConnectsHere(vip netip.Prefix) bool {
+func (s *Analyser) otherSiteConnectsHere(vip netip.Prefix) bool {
 	for peer := range s.view.Node.LivePeers {
 		theirs, _ := s.ReportOf(peer, vip)
 		arrivesHere := len(theirs.Nodes) > 0 && !slices.ContainsFunc(theirs.Nodes, s.view.Node.IsRemote)
@@ -120,7 +120,7 @@ func (j judge) isTriedDespiteGateway(verdict *gatewayVerdict) bool {
 
 // IsOnTrial reports whether this node may be elected although its path probes through the gateway are lost, because no other node is left
 // to serve; see the method isTriedDespiteGateway.
-func (s *Service) IsOnTrial() bool {
+func (s *Analyser) IsOnTrial() bool {
 	return slices.ContainsFunc(s.view.VIPs(), func(vip netip.Prefix) bool {
 		return s.gatewayGap(vip).Lasts() && s.lossVerdicts[vip].gateway.isOnTrial
 	})
@@ -129,7 +129,7 @@ func (s *Service) IsOnTrial() bool {
 // gatewayFailsSince returns the time from which the gateway counts as failing for this node, or zero. That is normally when the probes
 // through the gateway were first lost. If this node was elected in spite of that loss (see isTriedDespiteGateway), the time is no earlier
 // than its announcement.
-func (s *Service) gatewayFailsSince(vip netip.Prefix) time.Time {
+func (s *Analyser) gatewayFailsSince(vip netip.Prefix) time.Time {
 	gap := s.gatewayGap(vip)
 	verdict := &s.lossVerdicts[vip].gateway
 	isStandby := s.facts.AnnouncingSince.IsZero()

@@ -20,7 +20,7 @@ import (
 
 // ForHandover summarises the evidence for a node that is not elected. The summary is empty for a standby that has no reason to announce a
 // backup route, which is the usual case. The argument backUp is true if package search asks for a backup route.
-func (s *Service) ForHandover(own *Own, d *services.Decision, backUp bool, exportTimeout func() time.Duration) (e handover.Evidence) {
+func (s *Analyser) ForHandover(own *Own, d *services.Decision, backUp bool, exportTimeout func() time.Duration) (e handover.Evidence) {
 	j := judge{s, own}
 	if own.Handover == handover.Standby {
 		e.Loss = j.lossToBackUp(d, backUp, exportTimeout)
@@ -60,7 +60,7 @@ func (s *Service) ForHandover(own *Own, d *services.Decision, backUp bool, expor
 // Without this rule, `all_down: keep` would give up the only route in the routers for one that never arrives.
 //
 // Script: kept-route-awaits-delivery.
-func (s *Service) healthyRouteSince() (since time.Time) {
+func (s *Analyser) healthyRouteSince() (since time.Time) {
 	for peer := range s.view.Node.LivePeers {
 		if state := peer.Service(s.view.Name); MayExport(&state.State) && !state.Undelivered {
 			since = timing.Earliest(since, s.facts.Peer(peer.Name).AnnouncingSince)
@@ -71,13 +71,13 @@ func (s *Service) healthyRouteSince() (since time.Time) {
 
 // isHiddenByUnelected reports whether the probes of every VIP arrive at one node of this site that is not elected. The routers then use
 // that node's route, so the probes cannot test the elected node's route.
-func (s *Service) isHiddenByUnelected(d *services.Decision) bool {
+func (s *Analyser) isHiddenByUnelected(d *services.Decision) bool {
 	return s.facts.AllPaths(func(p *observed.Path) bool {
 		return len(p.Nodes) == 1 && !s.view.Node.IsRemote(p.Nodes[0]) && !d.Candidate(p.Nodes[0]).Chosen
 	})
 }
 
-func (s *Service) describeVIP(vip netip.Prefix, successors []*cluster.NodeView) handover.VIP {
+func (s *Analyser) describeVIP(vip netip.Prefix, successors []*cluster.NodeView) handover.VIP {
 	path := s.path(vip)
 	anyUnprobed := slices.ContainsFunc(successors, func(peer *cluster.NodeView) bool { return !s.canProbe(peer, vip) })
 	return handover.VIP{
@@ -101,7 +101,7 @@ func (s *Service) describeVIP(vip netip.Prefix, successors []*cluster.NodeView) 
 // Without this rule, a filter against probes would undo every withdrawal, and block the drain.
 //
 // Script: guard-beside-filter.
-func (s *Service) peersThatLost(vip netip.Prefix) (peers []string) {
+func (s *Analyser) peersThatLost(vip netip.Prefix) (peers []string) {
 	serves := func(node string) bool { return s.view.PeerState(node).Serving }
 	for peer := range s.view.Node.LivePeers {
 		theirs, known := s.ReportOf(peer, vip)
@@ -114,7 +114,7 @@ func (s *Service) peersThatLost(vip netip.Prefix) (peers []string) {
 	return peers
 }
 
-func (s *Service) describeSuccessors(successors []*cluster.NodeView) handover.Successors {
+func (s *Analyser) describeSuccessors(successors []*cluster.NodeView) handover.Successors {
 	// The fields Accepted and Unroutable are true only if they are true for every successor. The other flags are true if they are true for any
 	// successor.
 	out := handover.Successors{Unroutable: true, OverIGP: !s.usesBGP()}
@@ -155,12 +155,12 @@ func (s *Service) describeSuccessors(successors []*cluster.NodeView) handover.Su
 // Without this rule, the drained node would withdraw the last route while gossip still reports the dead successor as active.
 //
 // Script: successor-goes-silent.
-func (s *Service) justWentSilent(peer *cluster.NodeView) bool {
+func (s *Analyser) justWentSilent(peer *cluster.NodeView) bool {
 	return peer.State.Has(cluster.CapabilityPathProbes) && s.view.Within(s.net.ProbesOf(peer.Name).SilentSince, timing.SlowestDetection)
 }
 
 // probesArrive reports whether one node's path probes arrive at another, for every VIP that is known to answer them.
-func (s *Service) probesArrive(from, at *cluster.NodeView) bool {
+func (s *Analyser) probesArrive(from, at *cluster.NodeView) bool {
 	for _, vip := range s.view.VIPs() {
 		theirs, _ := s.ReportOf(from, vip)
 		if s.path(vip).EverAnswered && !slices.Contains(theirs.Nodes, at.Name) {
@@ -178,6 +178,6 @@ func (s *Service) probesArrive(from, at *cluster.NodeView) bool {
 // Without this rule, this node would try a guarded withdrawal, which would certainly cause an outage.
 //
 // Script: no-guard-for-refused-route.
-func (s *Service) isPassedOver(peer *cluster.NodeView, state *cluster.ServiceState) bool {
+func (s *Analyser) isPassedOver(peer *cluster.NodeView, state *cluster.ServiceState) bool {
 	return s.sharesRouters(peer.Name) && s.view.Model.WorstRankLoses() && state.Reaches(s.self()) && !state.Reaches(peer.Name)
 }

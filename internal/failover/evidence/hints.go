@@ -33,7 +33,7 @@ type hint struct {
 	kernel kernelHint
 }
 
-func (s *Service) verdictOn(node string) *peerVerdict {
+func (s *Analyser) verdictOn(node string) *peerVerdict {
 	if verdict := s.peerVerdicts[node]; verdict != nil {
 		return verdict
 	}
@@ -48,7 +48,7 @@ type PeerRoute struct {
 }
 
 // PeerRoute returns the conclusion about a peer's route, as of the last Update.
-func (s *Service) PeerRoute(node string) PeerRoute {
+func (s *Analyser) PeerRoute(node string) PeerRoute {
 	current := &s.verdictOn(node).hint
 	return PeerRoute{Witness: current.verdict, Pending: current.pending, ExportedSince: s.facts.Peer(node).ExportedSince}
 }
@@ -115,7 +115,7 @@ func (j judge) hasClientsOf(peer *cluster.NodeView) bool {
 // missedPeers returns the peers whose route has been absent for accept_timeout from the routers that they share with this node. A peer that
 // has lost all its clients to this node is included at once, so that it withdraws before its route can return and attract the clients
 // again.
-func (s *Service) missedPeers() (peers []string) {
+func (s *Analyser) missedPeers() (peers []string) {
 	for peer := range s.view.Node.LivePeers {
 		current := &s.verdictOn(peer.Name).hint
 		overdue := s.view.Elapsed(current.goneSince, s.view.Node.Config().BGP.AcceptTimeout) && s.sharesRouters(peer.Name)

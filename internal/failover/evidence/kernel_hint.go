@@ -28,7 +28,7 @@ type kernelRouteHistory struct {
 
 // soleAnnouncer returns the only peer that reports an exported route, or nil. It always returns nil if the service is not announced through
 // the kernel backend.
-func (s *Service) soleAnnouncer() *cluster.NodeView {
+func (s *Analyser) soleAnnouncer() *cluster.NodeView {
 	if !s.view.Via(model.ViaKernel) {
 		return nil
 	}
@@ -104,7 +104,7 @@ func (j judge) hintFromKernel(peer *cluster.NodeView, sole bool) services.Witnes
 // dead route for another second, unless a new route arrives during that second.
 //
 // Script: witness-hold-with-site-scope.
-func (s *Service) hintAmongAnnouncers(peer *cluster.NodeView) services.Witness {
+func (s *Analyser) hintAmongAnnouncers(peer *cluster.NodeView) services.Witness {
 	isSilent := peer.Liveness != cluster.Alive && peer.Liveness != cluster.Left
 	if !isSilent || !s.view.Via(model.ViaKernel) || !peer.Service(s.view.Name).IsExported() {
 		return services.Abstains
@@ -131,7 +131,7 @@ func (j judge) isContradictedByProbes(vip netip.Prefix, history *kernelRouteHist
 }
 
 // isOnlyMissingHere reports whether the absence of a live peer's route from this host's table is no evidence against that peer.
-func (s *Service) isOnlyMissingHere(peer *cluster.NodeView) bool {
+func (s *Analyser) isOnlyMissingHere(peer *cluster.NodeView) bool {
 	lanLacksRoutes := peer.Service(s.view.Name).LANFault == cluster.RoutesLost && s.view.Node.IsRemote(peer.Name)
 	explained := s.facts.Reaches(peer.Name) || lanLacksRoutes || slices.ContainsFunc(s.view.VIPs(), s.isLostWithLANRoutes)
 	return peer.Liveness == cluster.Alive && explained

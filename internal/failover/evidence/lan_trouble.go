@@ -12,7 +12,7 @@ import (
 
 // LANIsInTrouble reports whether this LAN's routers fail now, so that they may lose the replies of any node here. A router that returns no
 // probes counts only while no peer in this site reaches the VIP. If a peer does, this host's own link may be the cause.
-func (s *Service) LANIsInTrouble() bool {
+func (s *Analyser) LANIsInTrouble() bool {
 	return slices.ContainsFunc(s.view.VIPs(), func(vip netip.Prefix) bool {
 		routerStalls := s.hasSilentRouter(vip) && !s.anySitePeerReports(vip, isAnswered)
 		return routerStalls || s.gatewayGap(vip).Lasts() || s.routeGap(vip).Lasts()

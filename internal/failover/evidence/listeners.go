@@ -21,7 +21,7 @@ type arrivalVerdict struct {
 }
 
 // Unprobed reports whether no service probe tests this node, although it is active.
-func (s *Service) Unprobed() bool { return s.arrivals.unprobed }
+func (s *Analyser) Unprobed() bool { return s.arrivals.unprobed }
 
 // judgeSYNProxy decides whether the ports' answers come from a SYN proxy, and so prove nothing.
 //
@@ -67,14 +67,14 @@ func (j judge) probesStayAway() bool {
 
 // ListenersMatter reports whether the nodes must gossip and compare their listening sockets. There are three reasons: one port refuses the
 // service probes while another accepts them, a SYN proxy answers the service probes, or a share of the flows to this node is lost.
-func (s *Service) ListenersMatter() bool {
+func (s *Analyser) ListenersMatter() bool {
 	return s.FailsSomeFlows() || s.anyPortReport(func(report cluster.Path) bool { return report.Closed || report.Proxied })
 }
 
 // NeedsListener reports whether a standby without a listening socket on a port would fail its clients. That is not always so, because a
 // load balancer in XDP needs no socket. So there must be evidence that the service uses sockets: the active node's kernel resets the probes
 // of the port, or, behind a SYN proxy, an announcer has a socket on each port.
-func (s *Service) NeedsListener(port uint16) bool {
+func (s *Analyser) NeedsListener(port uint16) bool {
 	closed := s.anyPortReport(func(report cluster.Path) bool { return report.Closed && slices.Contains(report.LostPorts, port) })
 	listens := func(peer *cluster.NodeView) bool { return peer.Service(s.view.Name).Listens }
 	return closed || (s.isBehindSYNProxy() && slices.ContainsFunc(s.view.Announcers(), listens))
@@ -88,19 +88,19 @@ func (s *Service) NeedsListener(port uint16) bool {
 // Without this rule, a drain would move the clients to a node that refuses them, and no probe would notice.
 //
 // Script: syn-proxy-on-hosts.
-func (s *Service) PredecessorListens() bool {
+func (s *Analyser) PredecessorListens() bool {
 	return s.isBehindSYNProxy() && slices.ContainsFunc(s.view.Announcers(), func(peer *cluster.NodeView) bool {
 		state := peer.Service(s.view.Name)
 		return state.Listens && state.Handover != cluster.HandoverNone
 	})
 }
 
-func (s *Service) isBehindSYNProxy() bool {
+func (s *Analyser) isBehindSYNProxy() bool {
 	return s.anyPortReport(func(report cluster.Path) bool { return report.Proxied })
 }
 
 // anyPortReport reports whether the service has ports, and the function `match` is true for some node's report on some VIP.
-func (s *Service) anyPortReport(match func(cluster.Path) bool) bool {
+func (s *Analyser) anyPortReport(match func(cluster.Path) bool) bool {
 	if len(s.view.Model.Conf.Ports) == 0 {
 		return false
 	}

@@ -15,7 +15,7 @@ import (
 // Capability: lone node.
 
 // isLostAlone reports whether no probe of this node is answered, and no other node of its site confirms or contradicts that.
-func (s *Service) isLostAlone(vip netip.Prefix) bool {
+func (s *Analyser) isLostAlone(vip netip.Prefix) bool {
 	hasOpinion := func(report cluster.Path, _ string) bool { return report.Suspect || !report.Lost() }
 	lost := s.lossVerdicts[vip].credible && s.path(vip).RouteLost()
 	return lost && !s.view.Model.SpreadsFlows() && !s.anySitePeerReports(vip, hasOpinion)
@@ -23,7 +23,7 @@ func (s *Service) isLostAlone(vip netip.Prefix) bool {
 
 // routersToPing returns the routers that this node asks the announcers to ping. The list is empty unless this node has a loss that no node
 // of its site can confirm or contradict, and the routers have a path to an announcer in another site.
-func (s *Service) routersToPing(vip netip.Prefix) []netip.Addr {
+func (s *Analyser) routersToPing(vip netip.Prefix) []netip.Addr {
 	canPing := func(peer *cluster.NodeView) bool { return !s.countsAsSitePeer(peer.Name) && s.net.HasPathTo(peer) }
 	if !s.isLostAlone(vip) || !slices.ContainsFunc(s.view.Announcers(), canPing) {
 		return nil
@@ -33,7 +33,7 @@ func (s *Service) routersToPing(vip netip.Prefix) []netip.Addr {
 
 // UpdateReverseProbes returns the routers that the peers ask this node to ping from a VIP. The result has only the VIPs whose list has
 // changed.
-func (s *Service) UpdateReverseProbes(announcing bool) (changed map[netip.Prefix][]netip.Addr) {
+func (s *Analyser) UpdateReverseProbes(announcing bool) (changed map[netip.Prefix][]netip.Addr) {
 	for vip, path := range s.facts.Paths {
 		var routers []netip.Addr
 		for peer := range s.view.Node.LivePeers {
@@ -64,7 +64,7 @@ func (s *Service) UpdateReverseProbes(announcing bool) (changed map[netip.Prefix
 // Without this rule, the replies would hide a router or a host firewall that drops the clients' packets.
 //
 // Scripts: lone-sites-router-drops-vip, lone-nodes-host-firewall.
-func (s *Service) routedFrom(vip netip.Prefix) []netip.Addr {
+func (s *Analyser) routedFrom(vip netip.Prefix) []netip.Addr {
 	if s.terminalsFellSilent {
 		return nil
 	}
@@ -104,7 +104,7 @@ func (j judge) isSoleObserver(vip netip.Prefix) bool {
 	return verdict.soleObserver && (j.view.Within(verdict.unroutedSince, timing.RecoveryNoticed) || (alone && !j.routesSettled()))
 }
 
-func (s *Service) announcersHearAllRouters(vip netip.Prefix) bool {
+func (s *Analyser) announcersHearAllRouters(vip netip.Prefix) bool {
 	routers := s.path(vip).Routers
 	for _, router := range routers {
 		hears := func(peer *cluster.NodeView) bool {
@@ -129,7 +129,7 @@ func (s *Service) announcersHearAllRouters(vip netip.Prefix) bool {
 // too: if the router of b1 refuses the backup route, the site of b1 would stay dark.
 //
 // Scripts: lone-standby-without-icmp, lone-site-cannot-back-up.
-func (s *Service) needsAnotherActiveNode(node string, report *cluster.Path) bool {
+func (s *Analyser) needsAnotherActiveNode(node string, report *cluster.Path) bool {
 	peer := s.view.Node.Peer(node)
 	if peer == nil {
 		return false
@@ -145,7 +145,7 @@ func (s *Service) needsAnotherActiveNode(node string, report *cluster.Path) bool
 }
 
 // hasCompany reports whether another live node, possibly this one, is in a peer's site.
-func (s *Service) hasCompany(peer *cluster.NodeView) bool {
+func (s *Analyser) hasCompany(peer *cluster.NodeView) bool {
 	for other := range s.view.Node.LivePeers {
 		if other != peer && other.Site == peer.Site {
 			return true

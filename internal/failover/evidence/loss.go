@@ -201,7 +201,7 @@ func (j judge) pathProbesPass(vip netip.Prefix) bool {
 // canProbe reports whether a path probe of a VIP would be answered if the routers sent it to the given peer. Once any node has answered
 // this node's probes of the VIP, no firewall is assumed to be in the way to any peer in this site. With several announcers the same is
 // assumed for the peers in other sites, because the probes may always go to this site's announcer, and so never test another site.
-func (s *Service) canProbe(peer *cluster.NodeView, vip netip.Prefix) bool {
+func (s *Analyser) canProbe(peer *cluster.NodeView, vip netip.Prefix) bool {
 	if s.net.OwnProbesDropped(vip) || !peer.State.Has(cluster.CapabilityPathProbes) || !s.net.ProbesOf(peer.Name).Answers {
 		return false
 	}
@@ -217,7 +217,7 @@ func (s *Service) canProbe(peer *cluster.NodeView, vip netip.Prefix) bool {
 // Without this rule, the old results would count against the node that has just restored the route.
 //
 // Script: boot-beside-dead-peer.
-func (s *Service) restartSuspicionIfRouteReturns(vip netip.Prefix, result pathprobe.Result) {
+func (s *Analyser) restartSuspicionIfRouteReturns(vip netip.Prefix, result pathprobe.Result) {
 	path := s.path(vip)
 	newlyAnswered := result.Service.Answered&^path.Raw.Service.Answered != 0
 	if path.RouteLost() && path.PortLost() && (len(result.Nodes) > 0 || newlyAnswered) {
@@ -262,7 +262,7 @@ func (j judge) ownRouteSince() time.Time {
 }
 
 // propagationTime is how long a new route may take to carry traffic: 1.2 s with BGP, and 2.2 s if OSPF carries it.
-func (s *Service) propagationTime() time.Duration {
+func (s *Analyser) propagationTime() time.Duration {
 	if s.view.Via(model.ViaKernel) || s.net.InterSiteIGP() {
 		return timing.IGPPropagation
 	}
@@ -270,7 +270,7 @@ func (s *Service) propagationTime() time.Duration {
 }
 
 // settleTime is how long a route must have been in use before a loss counts against it.
-func (s *Service) settleTime() time.Duration { return max(s.lossTime(), s.propagationTime()) }
+func (s *Analyser) settleTime() time.Duration { return max(s.lossTime(), s.propagationTime()) }
 
 // lossTally sums up the reports of all nodes.
 type lossTally struct {
@@ -283,7 +283,7 @@ type lossTally struct {
 
 // countLosses counts the losses in all nodes' reports, and reports whether the service counts as unreachable. After a failed attempt, the
 // service still counts as unreachable while the next node makes its attempt, although the loss of that node's route is not confirmed yet.
-func (s *Service) countLosses() (unreachable bool) {
+func (s *Analyser) countLosses() (unreachable bool) {
 	var count int
 	var corroborated, filtered bool
 	for _, vip := range s.view.VIPs() {
@@ -318,29 +318,29 @@ func (s *Service) countLosses() (unreachable bool) {
 	return mayGoOn && s.anyAttemptFailed()
 }
 
-func (s *Service) anyAttemptFailed() bool {
+func (s *Analyser) anyAttemptFailed() bool {
 	return slices.ContainsFunc(s.view.Node.Model.Nodes, func(n services.Node) bool { return s.view.Reported(n.Name).LastAttempt().Tried })
 }
 
 // HasLoss reports whether some node gets no answer to probes that no firewall blocked before.
-func (s *Service) HasLoss() bool { return s.losses.count > 0 }
+func (s *Analyser) HasLoss() bool { return s.losses.count > 0 }
 
 // HasUnheardLoss reports whether an unheard node gets no answer to probes that no firewall blocked before.
-func (s *Service) HasUnheardLoss() bool { return !s.facts.UnheardLossSince.IsZero() }
+func (s *Analyser) HasUnheardLoss() bool { return !s.facts.UnheardLossSince.IsZero() }
 
 // HasNewLoss reports whether some node has lost probes within the last loss_time, so that a step-down may be about to follow.
-func (s *Service) HasNewLoss() bool {
+func (s *Analyser) HasNewLoss() bool {
 	return s.HasLoss() && s.view.Now.Sub(s.losses.lastBeganAt) < s.lossTime()
 }
 
 // RouteIsLost reports whether this node's probes of every VIP have stopped being answered.
-func (s *Service) RouteIsLost() bool {
+func (s *Analyser) RouteIsLost() bool {
 	return s.facts.AllPaths(func(p *observed.Path) bool { return p.EverAnswered && p.RouteLost() })
 }
 
 // LastSuspicion returns the start of this node's newest unexplained loss, among the VIPs at which a peer in this site has no loss. It
 // returns zero if there is no such loss.
-func (s *Service) LastSuspicion() (since time.Time) {
+func (s *Analyser) LastSuspicion() (since time.Time) {
 	for vip, verdict := range s.lossVerdicts {
 		if verdict.unexplainedSince.After(since) && s.anySitePeerReports(vip, isAnswered) {
 			since = verdict.unexplainedSince

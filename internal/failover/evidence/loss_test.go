@@ -370,7 +370,7 @@ func TestOwnPathsFollowTheConfiguredOrder(t *testing.T) {
 // A peer without path probes never answers them, so they are lost until its withdrawal has spread.
 func TestLossAfterAPeerWithoutProbesHasWithdrawn(t *testing.T) {
 	replaced := inTurn(withoutProbes("a2"), announces("a2"), steady("a3"), says("a2", noRoute))
-	check(t, func(w *world) bool { return judge{&w.Service, &w.own}.routesSettled() },
+	check(t, func(w *world) bool { return judge{&w.Analyser, &w.own}.routesSettled() },
 		when("its route may remain", false, replaced),
 		when("its route has gone", true, replaced, wait(timing.BGPPropagation)),
 	)

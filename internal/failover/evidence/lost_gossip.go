@@ -17,12 +17,12 @@ import (
 // Capability: lost gossip.
 
 // HasLostProbes reports whether this node's probes used to pass, and do not now. This node's routed answers carry the result.
-func (s *Service) HasLostProbes() bool {
+func (s *Analyser) HasLostProbes() bool {
 	return s.facts.AnyPath(func(p *observed.Path) bool { return p.PortLost() || (p.EverAnswered && p.RouteLost()) })
 }
 
 // SaysAble reports whether an unheard node says that it can take the service, or says that its clients are served.
-func (s *Service) SaysAble(node string) bool {
+func (s *Analyser) SaysAble(node string) bool {
 	probes := s.net.ProbesOf(node)
 	if probes.Troubles == nil || probes.Troubles.MayHave(pathprobe.Unable, s.view.Name) {
 		return false
@@ -39,7 +39,7 @@ func (s *Service) SaysAble(node string) bool {
 // Without this rule, lost gossip together with a filter against probes would move the clients of a node that works.
 //
 // Script: filter-in-partition.
-func (s *Service) servesUnheard(peer *cluster.NodeView) bool {
+func (s *Analyser) servesUnheard(peer *cluster.NodeView) bool {
 	if !s.isSilentAnnouncer(peer) || !s.SaysAble(peer.Name) {
 		return false
 	}
@@ -58,7 +58,7 @@ func (s *Service) servesUnheard(peer *cluster.NodeView) bool {
 // Without this rule, an old filter would confirm the loss at the moment that gossip fails.
 //
 // Script: filter-before-partition.
-func (s *Service) mayServeUnheard(peer *cluster.NodeView) bool {
+func (s *Analyser) mayServeUnheard(peer *cluster.NodeView) bool {
 	return s.servesUnheard(peer) || (s.wasFiltered() && s.view.Within(peer.Since, timing.Listen))
 }
 
@@ -72,7 +72,7 @@ func (s *Service) mayServeUnheard(peer *cluster.NodeView) bool {
 // clients of its own site, and those in the site of a1 would stay with the black hole.
 //
 // Script: unheard-node-asks-its-clients.
-func (s *Service) isAskingItsClients(peer *cluster.NodeView, vip netip.Prefix) bool {
+func (s *Analyser) isAskingItsClients(peer *cluster.NodeView, vip netip.Prefix) bool {
 	return s.SaysAble(peer.Name) && s.view.Within(s.path(vip).LostAt, s.lossTime()+timing.ClientVerdict)
 }
 
@@ -83,7 +83,7 @@ func (s *Service) isAskingItsClients(peer *cluster.NodeView, vip netip.Prefix) b
 // Without this rule, a node that has kept its own site's clients would start a hold-down when gossip returns, and move those clients.
 //
 // Script: able-node-is-not-superseded.
-func (s *Service) willYield(peer *cluster.NodeView) bool {
+func (s *Analyser) willYield(peer *cluster.NodeView) bool {
 	return peer.State != nil && !s.SaysAble(peer.Name)
 }
 
@@ -95,7 +95,7 @@ func (s *Service) willYield(peer *cluster.NodeView) bool {
 // Without this rule, a standby would wait for witness_hold while the failed node keeps the clients.
 //
 // Script: kept-route-seen-in-partition.
-func (s *Service) hasDemotedRoute(peer *cluster.NodeView) bool {
+func (s *Analyser) hasDemotedRoute(peer *cluster.NodeView) bool {
 	worst := len(s.view.Model.Conf.Order)
 	demoted := func(r observed.ReceivedRoute) bool { return !r.Withdrawn && r.Node == peer.Name && r.Rank >= worst }
 	return peer.Service(s.view.Name).Rank < worst && s.facts.AnyReceived(demoted)
@@ -109,7 +109,7 @@ func (s *Service) hasDemotedRoute(peer *cluster.NodeView) bool {
 // Without this rule, a standby in another site would take over after witness_hold, and move its site's clients for nothing.
 //
 // Script: gossip-lost-between-sites.
-func (s *Service) ReachesWorkingHost() bool {
+func (s *Analyser) ReachesWorkingHost() bool {
 	failedNodeMayAnswer := s.view.Model.Conf.KeepsRoute() || s.view.Node.Config().Cluster.MaxWithdrawals != 0
 	return s.facts.AllPaths(func(p *observed.Path) bool {
 		// No service probe may be lost, not even the echo request. A SYN proxy in front of a dead host answers for the ports, but leaves the echo
@@ -121,7 +121,7 @@ func (s *Service) ReachesWorkingHost() bool {
 
 // TakenOverUnheard reports whether an unheard node has taken the service over: the service works at that node, although the node did not
 // announce when it was last heard.
-func (s *Service) TakenOverUnheard() bool {
+func (s *Analyser) TakenOverUnheard() bool {
 	expected := func(node string) bool {
 		peer := s.view.Node.Peer(node)
 		return peer == nil || peer.Liveness == cluster.Alive || s.isSilentAndUnreplaced(peer)
@@ -131,15 +131,15 @@ func (s *Service) TakenOverUnheard() bool {
 }
 
 // AnotherHostAnswers reports whether another host answers every service probe and echo request.
-func (s *Service) AnotherHostAnswers() bool {
+func (s *Analyser) AnotherHostAnswers() bool {
 	answers := func(p *observed.Path) bool { return p.KnowsAllPorts() && p.PortsWork() && p.Service.Lost == 0 }
 	return len(s.view.VIPs()) > 0 && s.facts.AllPaths(answers)
 }
 
 // ReachesAnyNode reports whether some node answers the path probes.
-func (s *Service) ReachesAnyNode() bool {
+func (s *Analyser) ReachesAnyNode() bool {
 	return s.facts.AnyPath(func(p *observed.Path) bool { return len(p.Nodes) > 0 })
 }
 
 // HasLostPort reports whether a port has stopped answering this node's service probes.
-func (s *Service) HasLostPort() bool { return s.facts.AnyPath((*observed.Path).PortLost) }
+func (s *Analyser) HasLostPort() bool { return s.facts.AnyPath((*observed.Path).PortLost) }

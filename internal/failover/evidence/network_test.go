@@ -18,7 +18,7 @@ import (
 )
 
 // twoSites returns the service atm as a1 sees it. Router r of site a has another address at each node.
-func twoSites(t *testing.T, keys string) Service {
+func twoSites(t *testing.T, keys string) Analyser {
 	t.Helper()
 	cfg, err := config.Parse("rhid.yaml", []byte(`
 cluster: {insecure: true}
@@ -45,7 +45,7 @@ services:
 	if node.Model, err = model.New(cfg, "a1", model.Extra{}); err != nil {
 		t.Fatal(err)
 	}
-	s := NewService(&view.Service{Clock: node.Clock, Node: node, Name: "atm", Model: node.Model.Services[0]}, observed.NewNetwork(node))
+	s := NewAnalyser(&view.Service{Clock: node.Clock, Node: node, Name: "atm", Model: node.Model.Services[0]}, observed.NewNetwork(node))
 	s.net.Configure()
 	s.Configure(nil)
 	return s

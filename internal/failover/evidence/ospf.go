@@ -23,7 +23,7 @@ import (
 // Without this rule, standbys would expect the service's OSPF routes in BGP, declare them gone, and take over from healthy nodes.
 //
 // Script: ospf-ignores-bgp-hints.
-func (s *Service) usesBGP() bool { return s.view.Via(model.ViaBGP) }
+func (s *Analyser) usesBGP() bool { return s.view.Via(model.ViaBGP) }
 
 // staleRouteTime decides how long the routers keep the route of a node that has gone silent.
 //
@@ -33,7 +33,7 @@ func (s *Service) usesBGP() bool { return s.view.Via(model.ViaBGP) }
 // Without this rule, an OSPF successor would step down for a loss that the silent node's route still causes.
 //
 // Scripts: ospf-silent-host, ospf-long-dead-interval.
-func (s *Service) staleRouteTime(node string) time.Duration {
+func (s *Analyser) staleRouteTime(node string) time.Duration {
 	return s.view.Node.Config().RouteLifetime(s.view.Model.Conf, node)
 }
 
@@ -45,7 +45,7 @@ func (s *Service) staleRouteTime(node string) time.Duration {
 // Without this rule, clients would wait up to a second longer, because some routers calculate routes only once a second.
 //
 // Script: ospf-backup-lead.
-func (s *Service) aboutToBeConfirmed(vip netip.Prefix) bool {
+func (s *Analyser) aboutToBeConfirmed(vip netip.Prefix) bool {
 	path := s.path(vip)
 	wait := s.lossTime() - timing.LossNoticed - timing.OSPFBackupLead
 	harmless := !s.usesBGP() && s.view.Model.WorstRankLoses() && !slices.ContainsFunc(s.view.Announcers(), s.net.HasPathTo)
@@ -57,7 +57,7 @@ func (s *Service) aboutToBeConfirmed(vip netip.Prefix) bool {
 
 // isInOtherArea reports whether the configuration puts this node into an OSPF area other than the backbone, and a peer outside that area.
 // The area's routers then prefer this node's route to the peer's route, whatever the costs are (RFC 2328, 16.4.1).
-func (s *Service) isInOtherArea(peer string) bool {
+func (s *Analyser) isInOtherArea(peer string) bool {
 	areaOf := func(node string) netip.Addr {
 		area, _ := config.ParseArea(cmp.Or(s.view.Node.Config().OSPFLinkOf(node).Area, "0")) // The configuration has been validated.
 		return area
@@ -74,7 +74,7 @@ func (s *Service) isInOtherArea(peer string) bool {
 // Without this rule, the nodes of a site that returns would step down one after the other, just before their routes begin to work.
 //
 // Scripts: adjacency-returns-before-routes, adjacency-returns-beside-fault.
-func (s *Service) OwnRouteMayBeLate() bool {
+func (s *Analyser) OwnRouteMayBeLate() bool {
 	return s.view.Via(model.ViaKernel) && !s.usesBGP() && s.view.Within(s.reconnectedAt, timing.DroppedLSA)
 }
 
@@ -88,7 +88,7 @@ func (s *Service) OwnRouteMayBeLate() bool {
 // Without this rule, a guarded withdrawal would come too early, fail, and block a handover that would have worked.
 //
 // Scripts: wait-for-delayed-lsa, wait-for-routers-to-settle.
-func (s *Service) lsaDueAt(successor *cluster.NodeView) time.Time {
+func (s *Analyser) lsaDueAt(successor *cluster.NodeView) time.Time {
 	due := successor.Since.Add(timing.DroppedLSA)
 	announcedAt := s.facts.Peer(successor.Name).AnnouncingSince
 	for peer := range s.view.Node.Peers {
@@ -113,7 +113,7 @@ func (s *Service) lsaDueAt(successor *cluster.NodeView) time.Time {
 // Without this rule, a quick fail-back would withdraw the only route that those routers have, and their clients would fail.
 //
 // Scripts: wait-for-rejected-lsa, kept-lsa-needs-no-wait.
-func (s *Service) mayBeRejected(successor *cluster.NodeView) bool {
+func (s *Analyser) mayBeRejected(successor *cluster.NodeView) bool {
 	conf := s.view.Node.Config()
 	route := s.facts.Peer(successor.Name)
 	// If the successor is unheard, the time of its announcement is not known. Use the time at which contact was lost, because such a node
@@ -131,8 +131,8 @@ func (s *Service) mayBeRejected(successor *cluster.NodeView) bool {
 	return s.view.Within(announcedAt, min(timing.RejectedLSA, conf.Cluster.ConvergenceTime))
 }
 
-// KeepFlushedLSAs records that this node has withdrawn the service; see [observed.Service.KeepFlushedLSAs].
-func (s *Service) KeepFlushedLSAs() { s.facts.KeepFlushedLSAs() }
+// KeepFlushedLSAs records that this node has withdrawn the service; see [observed.Facts.KeepFlushedLSAs].
+func (s *Analyser) KeepFlushedLSAs() { s.facts.KeepFlushedLSAs() }
 
 // MayFillInFor decides whether a node whose LAN has lost its OSPF routes keeps its route in addition to the route of a successor in another
 // site.
@@ -145,7 +145,7 @@ func (s *Service) KeepFlushedLSAs() { s.facts.KeepFlushedLSAs() }
 // Without this rule, clients would have a second outage just after the LAN has recovered.
 //
 // Scripts: lan-returns-beside-rejected-lsa, lan-returns-beside-rejected-lsa-unheard, lan-returns-without-successors-route.
-func (s *Service) MayFillInFor(successor *cluster.NodeView) bool {
+func (s *Analyser) MayFillInFor(successor *cluster.NodeView) bool {
 	return slices.ContainsFunc(s.view.VIPs(), func(vip netip.Prefix) bool {
 		if s.routeGap(vip).Lasts() {
 			return s.mayBeRejected(successor)
@@ -165,7 +165,7 @@ func (s *Service) MayFillInFor(successor *cluster.NodeView) bool {
 // would keep its site's clients for ever.
 //
 // Script: late-route-after-takeover.
-func (s *Service) routeMayBeLate(node string) bool {
+func (s *Analyser) routeMayBeLate(node string) bool {
 	route := s.facts.Peer(node)
 	tookOver := route.AnnouncingSince.After(s.facts.FirstExportAt)
 	if route.ReachedAt.Before(route.AnnouncingSince) {

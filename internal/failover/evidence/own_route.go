@@ -22,7 +22,7 @@ type OwnRoute struct {
 
 // OwnRoute returns the evidence that confirms or overrules what the routers report about this node's route. The argument `doubted` is true
 // if those reports put the route in doubt. The fields RoutedToPeer and SitePreference are filled in only then.
-func (s *Service) OwnRoute(doubted bool) (own OwnRoute) {
+func (s *Analyser) OwnRoute(doubted bool) (own OwnRoute) {
 	for _, vip := range s.view.VIPs() {
 		if slices.Contains(s.path(vip).Nodes, s.self()) {
 			own.Reached = append(own.Reached, vip)
@@ -49,7 +49,7 @@ func (s *Service) OwnRoute(doubted bool) (own OwnRoute) {
 // Without this rule, a node without path probes or BMP could not learn that its router filters its route, and would raise no alarm.
 //
 // Scripts: refusal-seen-by-peer, ospf-filter-awaits-failback.
-func (s *Service) missedByPeer() string {
+func (s *Analyser) missedByPeer() string {
 	if !s.usesBGP() && s.view.Model.Rules.Failback == services.FailbackAuto {
 		return ""
 	}
@@ -70,7 +70,7 @@ func (s *Service) missedByPeer() string {
 
 // nextHopCause returns a further possible cause for the message of missedByPeer: a router may have no route to the configured next hop. It
 // returns "" if no next hop is configured.
-func (s *Service) nextHopCause() string {
+func (s *Analyser) nextHopCause() string {
 	for _, router := range s.view.Node.Config().RoutersOf(s.self()) {
 		hop := router.NextHop6
 		if s.view.VIPs()[0].Addr().Is4() {

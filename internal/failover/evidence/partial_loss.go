@@ -76,7 +76,7 @@ func (j judge) judgePartialLoss() {
 }
 
 // flowReports yields the reports on each VIP, if some node has lost flows.
-func (s *Service) flowReports(yield func(netip.Prefix, flowloss.Reports) bool) {
+func (s *Analyser) flowReports(yield func(netip.Prefix, flowloss.Reports) bool) {
 	for _, vip := range s.view.VIPs() {
 		if !s.partialLoss.isReported || !yield(vip, s.view.FlowReports(vip)) {
 			return
@@ -95,7 +95,7 @@ func (s *Service) flowReports(yield func(netip.Prefix, flowloss.Reports) bool) {
 // Without this rule, one dead member of a bond would fail half of the clients beside a healthy standby.
 //
 // Scripts: half-dead-bond, half-dead-bond-at-standby-too, full-conntrack-table, partial-loss-follows-the-service.
-func (s *Service) PartialFault(own *Own, hasListeners bool) (fault search.Fault, found bool) {
+func (s *Analyser) PartialFault(own *Own, hasListeners bool) (fault search.Fault, found bool) {
 	verdict := &s.partialLoss
 	place := verdict.here.Place
 	if !place.SinglesOutServer() || own.ActiveSince.IsZero() {
@@ -116,7 +116,7 @@ func (s *Service) PartialFault(own *Own, hasListeners bool) (fault search.Fault,
 }
 
 // RecordPartialFault notes where the flows were lost for which this node is about to step down, so that it can see their repair.
-func (s *Service) RecordPartialFault() {
+func (s *Analyser) RecordPartialFault() {
 	s.partialLoss.stepDownPlace = s.partialLoss.here.Place
 	s.partialLoss.hasFollowed = false
 }
@@ -129,7 +129,7 @@ func owesSurvey(next tried.Successor) bool {
 func isSurveyed(path cluster.Path) bool { return path.Survey.Port != 0 }
 
 // FailsSomeFlows reports whether this node announces, and fails a share of its clients.
-func (s *Service) FailsSomeFlows() bool { return s.partialLoss.here.Place.SinglesOutServer() }
+func (s *Analyser) FailsSomeFlows() bool { return s.partialLoss.here.Place.SinglesOutServer() }
 
 // trackFlowRepairs decides when the cause of a step-down for a partial loss has ended.
 //
@@ -169,7 +169,7 @@ func (j judge) trackFlowRepairs(failsElsewhere bool) {
 }
 
 // FlowRepairs counts how often the cause of a step-down for a partial loss has ended.
-func (s *Service) FlowRepairs() int { return s.partialLoss.repairs }
+func (s *Analyser) FlowRepairs() int { return s.partialLoss.repairs }
 
 // HostFault decides whether a standby is known to fail a share of the clients, so that it is blocked and comes last in the election.
 //
@@ -179,7 +179,7 @@ func (s *Service) FlowRepairs() int { return s.partialLoss.repairs }
 // Without this rule, the service could move to a node that has the same fault, and would have to move again.
 //
 // Scripts: half-dead-bond-at-standby, half-dead-bond-at-standby-too.
-func (s *Service) HostFault() cluster.StandbyFinding {
+func (s *Analyser) HostFault() cluster.StandbyFinding {
 	switch {
 	case s.net.Host.ConntrackFull:
 		return cluster.StandbyConntrackFull
@@ -191,12 +191,12 @@ func (s *Service) HostFault() cluster.StandbyFinding {
 }
 
 // ConntrackIsFull reports whether this host's table of tracked connections is full.
-func (s *Service) ConntrackIsFull() bool { return s.net.Host.ConntrackFull }
+func (s *Analyser) ConntrackIsFull() bool { return s.net.Host.ConntrackFull }
 
 // UpdateSurveys returns the requests to the prober that have changed. A request starts or stops a survey, which sends service probes from
 // many source ports to measure the share of lost flows. This node surveys a VIP while another node's loss needs confirmation. When the
 // announcers change, this node discards its results, so that the loss at one node does not count against the next node.
-func (s *Service) UpdateSurveys() (changed map[netip.Prefix]pathprobe.SurveyRequest) {
+func (s *Analyser) UpdateSurveys() (changed map[netip.Prefix]pathprobe.SurveyRequest) {
 	verdict := &s.partialLoss
 	if !verdict.isReported && verdict.requests == nil {
 		return nil

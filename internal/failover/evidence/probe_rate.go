@@ -12,7 +12,7 @@ import (
 
 // UpdateProbeRate returns how often the VIPs should be probed, and whether the rate has changed. The argument ownDoubted is true if a
 // router's reports put this node's route in doubt.
-func (s *Service) UpdateProbeRate(own *Own, plan *services.Decision, ownDoubted bool) (rate pathprobe.Rate, changed bool) {
+func (s *Analyser) UpdateProbeRate(own *Own, plan *services.Decision, ownDoubted bool) (rate pathprobe.Rate, changed bool) {
 	switch {
 	case own.Handover.IsGuarded():
 		rate = pathprobe.Urgent
@@ -30,7 +30,7 @@ func (s *Service) UpdateProbeRate(own *Own, plan *services.Decision, ownDoubted 
 	return rate, changed
 }
 
-func (s *Service) anyPeerMayAnnounce() bool {
+func (s *Analyser) anyPeerMayAnnounce() bool {
 	for peer := range s.view.Node.Peers {
 		if s.isSilentAndUnreplaced(peer) || !s.facts.Peer(peer.Name).AnnouncingSince.IsZero() {
 			return true
@@ -40,7 +40,7 @@ func (s *Service) anyPeerMayAnnounce() bool {
 }
 
 // anyRouteIsInDoubt reports whether a peer's route may have gone, or the probes do not arrive at the elected nodes.
-func (s *Service) anyRouteIsInDoubt(plan *services.Decision) bool {
+func (s *Analyser) anyRouteIsInDoubt(plan *services.Decision) bool {
 	for peer := range s.view.Node.Peers {
 		hintedGone := peer.Liveness == cluster.Alive && !s.verdictOn(peer.Name).hint.goneSince.IsZero()
 		if hintedGone || s.isSilentAndUnreplaced(peer) {

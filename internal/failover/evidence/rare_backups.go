@@ -44,7 +44,7 @@ func (j judge) lossToBackUp(d *services.Decision, itsTurn bool, exportTimeout fu
 // Without this rule, the clients in the site of b1 would have no route from the exit of a1 until the loss was confirmed.
 //
 // Script: backup-for-stopping-node.
-func (s *Service) aboutToBeLost(d *services.Decision, vip netip.Prefix, exportTimeout func() time.Duration) bool {
+func (s *Analyser) aboutToBeLost(d *services.Decision, vip netip.Prefix, exportTimeout func() time.Duration) bool {
 	nodes := s.path(vip).Nodes
 	if len(nodes) != 1 || s.view.PeerState(nodes[0]).Code != services.CodeStopping {
 		return false
@@ -71,7 +71,7 @@ func (s *Service) aboutToBeLost(d *services.Decision, vip netip.Prefix, exportTi
 // Without this rule, draining a backup would either never finish, or leave its site without a route.
 //
 // Script: drain-of-a-backup.
-func (s *Service) needsReplacement(d *services.Decision, vip netip.Prefix) bool {
+func (s *Analyser) needsReplacement(d *services.Decision, vip netip.Prefix) bool {
 	if !s.reachesLeavingBackup(d, vip) || !mayReplace(d.Candidate(s.self())) {
 		return false
 	}
@@ -111,7 +111,7 @@ func (j judge) replacement(d *services.Decision) (r handover.Replacement) {
 }
 
 // isSteppingIn reports whether a peer has a backup route that works or still has time to start working, or is about to announce one.
-func (s *Service) isSteppingIn(peer string, state *cluster.ServiceState) bool {
+func (s *Analyser) isSteppingIn(peer string, state *cluster.ServiceState) bool {
 	switch {
 	case !MayExport(&state.State):
 		return false
@@ -127,12 +127,12 @@ func (s *Service) isSteppingIn(peer string, state *cluster.ServiceState) bool {
 }
 
 // reachesLeavingBackup reports whether this node's probes of a VIP arrive only at a backup that is drained or stopping.
-func (s *Service) reachesLeavingBackup(d *services.Decision, vip netip.Prefix) bool {
+func (s *Analyser) reachesLeavingBackup(d *services.Decision, vip netip.Prefix) bool {
 	nodes := s.path(vip).Nodes
 	return len(nodes) == 1 && isLeavingBackup(d, nodes[0], new(s.view.PeerState(nodes[0])))
 }
 
-func (s *Service) sitePeerIsLeavingBackup(d *services.Decision) bool {
+func (s *Analyser) sitePeerIsLeavingBackup(d *services.Decision) bool {
 	return slices.ContainsFunc(s.view.Announcers(), func(peer *cluster.NodeView) bool {
 		return s.countsAsSitePeer(peer.Name) && isLeavingBackup(d, peer.Name, new(peer.Service(s.view.Name)))
 	})
@@ -156,7 +156,7 @@ func mayReplace(c services.Candidate) bool {
 // Without this rule, a route that is filtered from the start would be mistaken for a firewall, and no client would ever be served.
 //
 // Script: cold-start-backup.
-func (s *Service) silentSinceColdStart(vip netip.Prefix) bool {
+func (s *Analyser) silentSinceColdStart(vip netip.Prefix) bool {
 	path := s.path(vip)
 	silent := path.RouteLost() && !path.EverAnswered && path.KnownPorts == 0 && !s.facts.IsReflected(vip)
 	if !silent || s.hasBeenBackup || !s.coldStarting() {
@@ -176,13 +176,13 @@ func (s *Service) silentSinceColdStart(vip netip.Prefix) bool {
 	return announced
 }
 
-func (s *Service) coldStarting() bool {
+func (s *Analyser) coldStarting() bool {
 	return s.facts.SawColdStart && s.view.Within(s.facts.FirstExportAt, timing.ColdStartWindow)
 }
 
 // BackupStarted records that this node has announced a backup route. After that, the node announces no further backup route merely because
 // a VIP has never answered; see the method silentSinceColdStart.
-func (s *Service) BackupStarted() { s.hasBeenBackup = true }
+func (s *Analyser) BackupStarted() { s.hasBeenBackup = true }
 
 // servesOnlyItsSite decides whether a standby may ignore the backup route of another site.
 //

@@ -12,7 +12,7 @@ import (
 // and reads those of all nodes.
 
 // reportOn returns this node's report on a VIP. It is the only place that copies this node's conclusions into the report's flags.
-func (s *Service) reportOn(vip netip.Prefix) cluster.Path {
+func (s *Analyser) reportOn(vip netip.Prefix) cluster.Path {
 	verdict := s.lossVerdicts[vip]
 	suspect := verdict.credible && !verdict.silentRouter
 
@@ -28,7 +28,7 @@ func (s *Service) reportOn(vip netip.Prefix) cluster.Path {
 
 // Published returns the reports on the VIPs that have a probe result, with the details that the peers need to interpret them. It also
 // returns the peers whose route this node has not seen in their routers for accept_timeout.
-func (s *Service) Published() (reports []cluster.Path, misses []string) {
+func (s *Analyser) Published() (reports []cluster.Path, misses []string) {
 	for _, vip := range s.view.VIPs() {
 		path := s.path(vip)
 		if !path.Lost && len(path.Nodes) == 0 {
@@ -48,8 +48,8 @@ func (s *Service) Published() (reports []cluster.Path, misses []string) {
 	return reports, s.missedPeers()
 }
 
-// OwnPaths yields this node's reports in the order of the VIPs, without the details that [Service.Published] adds for the peers.
-func (s *Service) OwnPaths(yield func(cluster.Path) bool) {
+// OwnPaths yields this node's reports in the order of the VIPs, without the details that [Analyser.Published] adds for the peers.
+func (s *Analyser) OwnPaths(yield func(cluster.Path) bool) {
 	if s.view.Remote {
 		return
 	}
@@ -61,7 +61,7 @@ func (s *Service) OwnPaths(yield func(cluster.Path) bool) {
 }
 
 // NeverReached returns the VIPs whose path probes are lost, and are not known to have ever passed. Only reports read it.
-func (s *Service) NeverReached() (vips []netip.Prefix) {
+func (s *Analyser) NeverReached() (vips []netip.Prefix) {
 	if s.view.Remote {
 		return nil
 	}
@@ -74,7 +74,7 @@ func (s *Service) NeverReached() (vips []netip.Prefix) {
 }
 
 // allReports iterates over the reports of this node and of its live peers, with the name of each node.
-func (s *Service) allReports(vip netip.Prefix) iter.Seq2[string, cluster.Path] {
+func (s *Analyser) allReports(vip netip.Prefix) iter.Seq2[string, cluster.Path] {
 	return func(yield func(string, cluster.Path) bool) {
 		if !yield(s.self(), s.reportOn(vip)) {
 			return
@@ -89,7 +89,7 @@ func (s *Service) allReports(vip netip.Prefix) iter.Seq2[string, cluster.Path] {
 
 // ReportOf returns a peer's report on a VIP, and whether there is one. A report is ignored if a route from outside the cluster explains its
 // loss.
-func (s *Service) ReportOf(peer *cluster.NodeView, vip netip.Prefix) (cluster.Path, bool) {
+func (s *Analyser) ReportOf(peer *cluster.NodeView, vip netip.Prefix) (cluster.Path, bool) {
 	report, known := peer.Service(s.view.Name).PathTo(vip)
 	if s.isDivertedToo(&report) {
 		return cluster.Path{}, false
@@ -98,7 +98,7 @@ func (s *Service) ReportOf(peer *cluster.NodeView, vip netip.Prefix) (cluster.Pa
 }
 
 // anySitePeerReports reports whether the function `match` is true for the report of some live peer in this site.
-func (s *Service) anySitePeerReports(vip netip.Prefix, match func(report cluster.Path, peer string) bool) bool {
+func (s *Analyser) anySitePeerReports(vip netip.Prefix, match func(report cluster.Path, peer string) bool) bool {
 	for peer := range s.view.Node.LivePeers {
 		if s.view.Node.IsRemote(peer.Name) {
 			continue

@@ -13,7 +13,7 @@ import (
 //
 // Capability: several announcers.
 
-func (s *Service) hasSeveralAnnouncers() bool {
+func (s *Analyser) hasSeveralAnnouncers() bool {
 	return s.view.Model.Conf.Scope == "site" || s.view.Model.Conf.AnnouncersN() != 1
 }
 
@@ -66,7 +66,7 @@ func (j judge) drawsFlows() bool {
 // Without this rule, one site's served clients would make the other site's black hole look like a filter.
 //
 // Script: other-scope-hides-no-outage.
-func (s *Service) servesAnotherScope(peer *cluster.NodeView, vip netip.Prefix) bool {
+func (s *Analyser) servesAnotherScope(peer *cluster.NodeView, vip netip.Prefix) bool {
 	if s.view.SameScope(peer) {
 		return false
 	}
@@ -81,7 +81,7 @@ func (s *Service) servesAnotherScope(peer *cluster.NodeView, vip netip.Prefix) b
 // Without this rule, a handover would wait for a route that no probe ever reaches, or interrupt its clients to test it.
 //
 // Scripts: hidden-successor, hidden-successor-is-not-late.
-func (s *Service) isHiddenSuccessor(peer *cluster.NodeView, successors []*cluster.NodeView) bool {
+func (s *Analyser) isHiddenSuccessor(peer *cluster.NodeView, successors []*cluster.NodeView) bool {
 	return !s.probesArrive(peer, peer) && slices.ContainsFunc(successors, func(other *cluster.NodeView) bool {
 		noWorse := other.Service(s.view.Name).Rank <= peer.Service(s.view.Name).Rank
 		return noWorse && other.Site == peer.Site && s.probesArrive(peer, other) && s.probesArrive(other, other)
@@ -89,7 +89,7 @@ func (s *Service) isHiddenSuccessor(peer *cluster.NodeView, successors []*cluste
 }
 
 // hasVacancy reports whether fewer nodes are active than the service asks for, so that one more active node would replace nobody.
-func (s *Service) hasVacancy() bool {
+func (s *Analyser) hasVacancy() bool {
 	active := 0
 	for _, peer := range s.view.Announcers() {
 		if s.view.SameScope(peer) && peer.Service(s.view.Name).Handover == cluster.HandoverNone {

@@ -28,11 +28,11 @@ type silentVerdict struct {
 	siteReturnedAt time.Time // when siteSilent last ended
 }
 
-func (s *Service) isSilentAnnouncer(peer *cluster.NodeView) bool {
+func (s *Analyser) isSilentAnnouncer(peer *cluster.NodeView) bool {
 	return peer.Liveness == cluster.Dead && peer.Service(s.view.Name).IsExported()
 }
 
-func (s *Service) isSilentAndUnreplaced(peer *cluster.NodeView) bool {
+func (s *Analyser) isSilentAndUnreplaced(peer *cluster.NodeView) bool {
 	return s.isSilentAnnouncer(peer) && !s.verdictOn(peer.Name).silent.superseded
 }
 
@@ -60,7 +60,7 @@ func (j judge) judgeSilentPeer(peer *cluster.NodeView) {
 }
 
 // isDisplacedByPeer reports whether a live peer's takeover attributes hide the route of a silent peer.
-func (s *Service) isDisplacedByPeer(silent *cluster.NodeView) bool {
+func (s *Analyser) isDisplacedByPeer(silent *cluster.NodeView) bool {
 	level := silent.Service(s.view.Name).Takeover
 	return slices.ContainsFunc(s.view.Announcers(), func(peer *cluster.NodeView) bool {
 		return s.view.SameScope(peer) && peer.Service(s.view.Name).Takeover > level
@@ -119,7 +119,7 @@ func (j judge) isObsolete(peer *cluster.NodeView) bool {
 // attributes. The failed peer's route would then win again, and get the clients back.
 //
 // Script: takeover-of-a-running-host.
-func (s *Service) hostStillAnswers(peer *cluster.NodeView) bool {
+func (s *Analyser) hostStillAnswers(peer *cluster.NodeView) bool {
 	silent := &s.verdictOn(peer.Name).silent
 	answers := s.facts.AnyPath(func(p *observed.Path) bool { return p.Service.Answered|p.Service.Refused != 0 })
 	return !silent.lost && !silent.superseded && answers && s.view.Elapsed(peer.Since, timing.RecoveryNoticed)
@@ -127,7 +127,7 @@ func (s *Service) hostStillAnswers(peer *cluster.NodeView) bool {
 
 // siteAlive reports whether there is a sign of life from the site of a silent node: from another node, or from the silent node's router.
 // Without such a sign, the silence may be a partition.
-func (s *Service) siteAlive(silent *cluster.NodeView) bool {
+func (s *Analyser) siteAlive(silent *cluster.NodeView) bool {
 	if s.net.OwnLinkDown() {
 		return false
 	}
@@ -141,7 +141,7 @@ func (s *Service) siteAlive(silent *cluster.NodeView) bool {
 
 // anyLiveNodeAnnounces reports whether any live node announces. That includes a route whose export has not been reported yet, because the
 // route may carry traffic already.
-func (s *Service) anyLiveNodeAnnounces() bool {
+func (s *Analyser) anyLiveNodeAnnounces() bool {
 	for peer := range s.view.Node.LivePeers {
 		if peer.Service(s.view.Name).Announcing {
 			return true
@@ -160,7 +160,7 @@ func (s *Service) anyLiveNodeAnnounces() bool {
 // way on its return, and its clients would move for nothing.
 //
 // Script: ospf-short-silence.
-func (s *Service) hasRegularRoute() bool {
+func (s *Analyser) hasRegularRoute() bool {
 	return slices.ContainsFunc(s.view.Exporters(), func(node string) bool {
 		state := s.view.Reported(node)
 		sameScope := node == s.self() || s.view.SameScope(s.view.Node.Peer(node))
@@ -170,7 +170,7 @@ func (s *Service) hasRegularRoute() bool {
 
 // hasProbed reports whether this node's probes can tell whether a peer serves: the path probes have reached the peer before, or some port
 // has accepted a service probe before.
-func (s *Service) hasProbed(peer *cluster.NodeView) bool {
+func (s *Analyser) hasProbed(peer *cluster.NodeView) bool {
 	return !s.facts.Peer(peer.Name).ReachedAt.IsZero() || s.facts.AnyPath(func(p *observed.Path) bool { return p.KnownPorts != 0 })
 }
 
@@ -183,7 +183,7 @@ func (s *Service) hasProbed(peer *cluster.NodeView) bool {
 // Without this rule, a lost heartbeat alone would move the clients of a node that works.
 //
 // Scripts: silent-host, short-blip.
-func (s *Service) lossConfirmedAt(peer *cluster.NodeView) bool {
+func (s *Analyser) lossConfirmedAt(peer *cluster.NodeView) bool {
 	if s.mayServeUnheard(peer) || s.net.OwnLinkDown() {
 		return false
 	}
@@ -207,7 +207,7 @@ func (s *Service) lossConfirmedAt(peer *cluster.NodeView) bool {
 // Without this rule, a second silent node would end the takeover, and the first silent node's route would win again.
 //
 // Script: partition-during-takeover.
-func (s *Service) ForTakeover(displaced string) (e takeover.Evidence) {
+func (s *Analyser) ForTakeover(displaced string) (e takeover.Evidence) {
 	for peer := range s.view.Node.Peers {
 		if !s.view.SameScope(peer) || peer.Liveness == cluster.Left {
 			continue
@@ -230,7 +230,7 @@ func (s *Service) ForTakeover(displaced string) (e takeover.Evidence) {
 	return e
 }
 
-func (s *Service) addProbeResults(e *takeover.Evidence) {
+func (s *Analyser) addProbeResults(e *takeover.Evidence) {
 	e.Selected = s.DrawsTraffic()
 	for vip, path := range s.facts.Paths {
 		e.Answered = e.Answered || path.Responds() || len(path.Nodes) > 0 || s.sitePeerReaches(vip)
@@ -246,7 +246,7 @@ func (s *Service) addProbeResults(e *takeover.Evidence) {
 
 // staleRoute describes the route of a peer that is a silent announcer, or that cannot withdraw its route. The argument `displacing` is true
 // if this node displaces that route.
-func (s *Service) staleRoute(peer *cluster.NodeView, state *cluster.ServiceState, displacing bool) (stale takeover.Stale, found bool) {
+func (s *Analyser) staleRoute(peer *cluster.NodeView, state *cluster.ServiceState, displacing bool) (stale takeover.Stale, found bool) {
 	verdict := s.verdictOn(peer.Name)
 	silent := s.isSilentAnnouncer(peer) && verdict.hint.verdict != services.RouteGone
 	if !silent && !s.cannotWithdraw(peer, state, displacing) {
@@ -284,7 +284,7 @@ func (s *Service) staleRoute(peer *cluster.NodeView, state *cluster.ServiceState
 // Without this rule, the successor would not displace that route, and clients would wait for the hold time.
 //
 // Script: failure-behind-silent-link.
-func (s *Service) cannotWithdraw(peer *cluster.NodeView, state *cluster.ServiceState, displacing bool) bool {
+func (s *Analyser) cannotWithdraw(peer *cluster.NodeView, state *cluster.ServiceState, displacing bool) bool {
 	probes := s.net.ProbesOf(peer.Name)
 	failed := state.Code == services.CodeSteppedDown || (state.Fitness == services.Out && probes.UplinkSeen)
 	stillDisplaced := displacing && probes.UplinkSeen
@@ -294,7 +294,7 @@ func (s *Service) cannotWithdraw(peer *cluster.NodeView, state *cluster.ServiceS
 
 // MayBePaused reports whether a silent peer's route may still be in its routers, so that the peer's connections can continue if the peer
 // resumes.
-func (s *Service) MayBePaused(peer *cluster.NodeView) bool {
+func (s *Analyser) MayBePaused(peer *cluster.NodeView) bool {
 	verdict := s.verdictOn(peer.Name)
 	if !s.isSilentAnnouncer(peer) || verdict.hint.verdict == services.RouteGone {
 		return false

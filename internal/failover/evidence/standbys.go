@@ -18,7 +18,7 @@ import (
 // Capability: clients.
 
 // describeStandbys reports, for each port, whether the nodes that could take over would accept its clients.
-func (s *Service) describeStandbys() (known clients.Standbys) {
+func (s *Analyser) describeStandbys() (known clients.Standbys) {
 	successors, areFit := s.possibleSuccessors()
 	if s.ConntrackIsFull() && s.tried.HasRunOutOfPlaces(control.SignConntrackFull) {
 		// The load would fill the next node's table too. The standby probes cannot show that, because a standby has no load.
@@ -53,7 +53,7 @@ func (s *Service) describeStandbys() (known clients.Standbys) {
 
 // possibleSuccessors returns the states of the peers that would be tried if this node stepped down: the fit peers, or if there are none,
 // the peers that have stepped down themselves. A peer whose only fault is a missing listening socket counts as fit here.
-func (s *Service) possibleSuccessors() (states []cluster.ServiceState, areFit bool) {
+func (s *Analyser) possibleSuccessors() (states []cluster.ServiceState, areFit bool) {
 	var fit, steppedDown []cluster.ServiceState
 	for peer := range s.view.Node.LivePeers {
 		switch state := peer.Service(s.view.Name); {
@@ -77,7 +77,7 @@ func (s *Service) possibleSuccessors() (states []cluster.ServiceState, areFit bo
 // Without this rule, a backup route would reset the connections of its site's terminals, although the backup drops new connections too.
 //
 // Script: dropped-everywhere.
-func (s *Service) reachesNodeThatStays(vip netip.Prefix) bool {
+func (s *Analyser) reachesNodeThatStays(vip netip.Prefix) bool {
 	return slices.ContainsFunc(s.path(vip).Nodes, func(node string) bool {
 		state := s.view.PeerState(node)
 		isUnjudged := state.Handover == cluster.HandoverNone && tried.IsFit(&state.State) && !state.LastAttempt().Tried

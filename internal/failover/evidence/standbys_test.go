@@ -54,7 +54,7 @@ func TestStandbyLeavesAPortToANodeThatStays(t *testing.T) {
 		when("they do not", false, steady("b1")),
 		when("it hands over", false, stays, says("b1", backup)),
 		when("it has stepped down", false, stays, says("b1", stepsDown)),
-		when("its attempt has failed", false, stays, says("b1", tried)),
+		when("its attempt has failed", false, stays, says("b1", hasBeenTried)),
 		when("it does not listen", false, stays, says("b1", closesPort80)),
 	)
 }

@@ -20,7 +20,7 @@ import (
 
 // ForSearch returns the evidence for package search, and the VIPs whose loss this node's route may cause. The argument `order` is the
 // result of the last election.
-func (s *Service) ForSearch(own *Own, order *services.Decision) (e search.Evidence, suspected []netip.Prefix) {
+func (s *Analyser) ForSearch(own *Own, order *services.Decision) (e search.Evidence, suspected []netip.Prefix) {
 	j := judge{s, own}
 	anyMayBeDark := false
 	e.Reached = true
@@ -107,7 +107,7 @@ func (j judge) mergeReports(vip netip.Prefix) (found findings) {
 
 // livePeersAnswer reports whether every peer that gossip reaches also answers path probes. If one does not, a firewall on the hosts may be
 // why the routers seem to have no path to it.
-func (s *Service) livePeersAnswer() bool {
+func (s *Analyser) livePeersAnswer() bool {
 	for peer := range s.view.Node.LivePeers {
 		if !s.net.ProbesOf(peer.Name).Answers {
 			return false
@@ -118,7 +118,7 @@ func (s *Service) livePeersAnswer() bool {
 
 // mayBeRoutedHere reports whether a node's path probes arrive at this node, or are lost on a path that may lead here. See
 // mergeReports.
-func (s *Service) mayBeRoutedHere(node string, report *cluster.Path) bool {
+func (s *Analyser) mayBeRoutedHere(node string, report *cluster.Path) bool {
 	if len(report.Nodes) > 0 {
 		return slices.Contains(report.Nodes, s.self())
 	}
@@ -137,7 +137,7 @@ func (s *Service) mayBeRoutedHere(node string, report *cluster.Path) bool {
 // Without this rule, a black hole would be hidden by another site's own active node, or by a peer that has not tested the ports yet.
 //
 // Scripts: other-site-vouches-for-nobody, new-observer-clears-no-step-down.
-func (s *Service) mayBeServedHere(node string, report *cluster.Path) bool {
+func (s *Analyser) mayBeServedHere(node string, report *cluster.Path) bool {
 	peer := s.view.Node.Peer(node)
 	if peer == nil || report.Lost() {
 		return false
@@ -156,7 +156,7 @@ func (s *Service) mayBeServedHere(node string, report *cluster.Path) bool {
 // Without this rule, a restarting router would move a service of another site, or a pair's only observer would be ignored.
 //
 // Script: observer-without-session.
-func (s *Service) routerHasRoutes(node string, report *cluster.Path) bool {
+func (s *Analyser) routerHasRoutes(node string, report *cluster.Path) bool {
 	return s.view.PeerState(node).Code != services.CodeNoRouter || s.sharesRouters(node) || report.SiteReached
 }
 
@@ -185,7 +185,7 @@ func (j judge) fault(vip netip.Prefix, found *findings) (f search.Fault) {
 }
 
 // addPeers adds to e the state of the other candidates and of their routes.
-func (s *Service) addPeers(e *search.Evidence) {
+func (s *Analyser) addPeers(e *search.Evidence) {
 	order := s.view.Model.Conf.Order
 	for peer := range s.view.Node.Peers {
 		state := peer.Service(s.view.Name)
@@ -231,7 +231,7 @@ func (s *Service) addPeers(e *search.Evidence) {
 
 // portsLostAt returns the ports whose service probes this node has lost although its path probes arrive at a peer,
 // and whether that peer's clients are served at all those ports.
-func (s *Service) portsLostAt(peer *cluster.NodeView) (lost []cluster.ServicePort, served bool) {
+func (s *Analyser) portsLostAt(peer *cluster.NodeView) (lost []cluster.ServicePort, served bool) {
 	served = true
 	for _, vip := range s.view.VIPs() {
 		report := s.path(vip).Report(vip)

@@ -122,7 +122,7 @@ func (j judge) classOf(node string, state *cluster.ServiceState) routeClass {
 // Without this rule, all standbys of a dark site would announce at once, and split the site's connections.
 //
 // Script: backup-stagger.
-func (s *Service) standbysAhead(d *services.Decision, vip netip.Prefix) int {
+func (s *Analyser) standbysAhead(d *services.Decision, vip netip.Prefix) int {
 	var agreeing, lagging int
 	for _, candidate := range backupOrder(d) {
 		if candidate.Node == s.self() {
@@ -199,7 +199,7 @@ func (j judge) limitSettling(settledAt time.Time) time.Time {
 
 // mayBeHiddenByStaleRoute reports whether an announcer's own probes do not all come back to it. The routers may then prefer a stale route
 // to the announcer's route.
-func (s *Service) mayBeHiddenByStaleRoute(peer *cluster.NodeView) bool {
+func (s *Analyser) mayBeHiddenByStaleRoute(peer *cluster.NodeView) bool {
 	reports := peer.Service(s.view.Name).Paths
 	return len(reports) == 0 || slices.ContainsFunc(reports, func(p cluster.Path) bool { return !slices.Contains(p.Nodes, peer.Name) })
 }
@@ -213,7 +213,7 @@ func (s *Service) mayBeHiddenByStaleRoute(peer *cluster.NodeView) bool {
 // Without this rule, each healthy successor would step down in turn for a loss that the stale route causes.
 //
 // Scripts: takeover-cannot-win, stale-route-in-partition.
-func (s *Service) staleRoutesExpire() (at time.Time) {
+func (s *Analyser) staleRoutesExpire() (at time.Time) {
 	for peer := range s.view.Node.Peers {
 		if since := s.routeStaleSince(peer); !since.IsZero() {
 			at = timing.Latest(at, since.Add(s.staleRouteTime(peer.Name)+timing.StaleRouteMargin))
@@ -224,7 +224,7 @@ func (s *Service) staleRoutesExpire() (at time.Time) {
 
 // StaleRouteHidesFitNode reports whether a stale route may remain, and whether the routers have a path to a fit announcer that the stale
 // route hides.
-func (s *Service) StaleRouteHidesFitNode() bool {
+func (s *Analyser) StaleRouteHidesFitNode() bool {
 	mayServe := func(peer *cluster.NodeView) bool {
 		return tried.IsFit(new(peer.Service(s.view.Name).State)) && s.net.HasPathTo(peer)
 	}
@@ -232,7 +232,7 @@ func (s *Service) StaleRouteHidesFitNode() bool {
 }
 
 // routeStaleSince returns the time since which a peer has been unable to withdraw a route that the routers may have, or zero.
-func (s *Service) routeStaleSince(peer *cluster.NodeView) time.Time {
+func (s *Analyser) routeStaleSince(peer *cluster.NodeView) time.Time {
 	if s.isSilentAnnouncer(peer) && s.verdictOn(peer.Name).hint.verdict != services.RouteGone {
 		return peer.Since
 	}

@@ -23,7 +23,7 @@ import (
 // Without this rule, the last node of a site would keep its route while it fails its clients, although another site could serve them.
 //
 // Scripts: last-node-of-site-fails, move-to-unprobed-node-is-undone, port-fails-at-both-last-nodes.
-func (s *Service) WorksAtAnotherAnnouncer(port cluster.ServicePort) bool {
+func (s *Analyser) WorksAtAnotherAnnouncer(port cluster.ServicePort) bool {
 	for peer := range s.view.Node.Peers {
 		if peer.Liveness != cluster.Alive {
 			if slices.Contains(s.view.Model.Conf.Order, peer.Name) && s.SaysAble(peer.Name) {
@@ -55,7 +55,7 @@ func spotCheckOf(state *cluster.ServiceState, port cluster.ServicePort) cluster.
 }
 
 // isProbedAt reports whether another node's service probes connect to a port of an announcer.
-func (s *Service) isProbedAt(announcer string, port cluster.ServicePort) bool {
+func (s *Analyser) isProbedAt(announcer string, port cluster.ServicePort) bool {
 	for node, report := range s.allReports(port.VIP) {
 		if node != announcer && slices.Equal(report.Nodes, []string{announcer}) && report.Accepts(port.Port) {
 			return true

@@ -44,7 +44,7 @@ func epoch() time.Time       { return time.Unix(1e9, 0) }
 // world is the service atm as a1 sees it. a2 and a3 share its site and router; b1 and b2 are in another site.
 // At first all are ready and answer probes at their node addresses, and none announces.
 type world struct {
-	Service
+	Analyser
 
 	t        *testing.T
 	node     *view.Node
@@ -113,7 +113,7 @@ func newWorld(t *testing.T, m *model.Model) *world {
 	node.Cluster.Certainty = cluster.Settled
 	node.Published.Services = map[string]cluster.ServiceState{}
 	w := &world{t: t, node: node, own: Own{Export: new(status.Export)}, decision: services.Decision{Verdict: services.Withdraw}}
-	w.Service = NewService(&view.Service{Clock: node.Clock, Node: node, Name: "atm", Model: m.Services[0]}, observed.NewNetwork(node))
+	w.Analyser = NewAnalyser(&view.Service{Clock: node.Clock, Node: node, Name: "atm", Model: m.Services[0]}, observed.NewNetwork(node))
 	w.net.Configure()
 	w.Configure(nil)
 	for place, name := range []string{"a2", "b1", "a3", "a1", "b2"} {

@@ -35,7 +35,7 @@ type Obstacles struct {
 // Without this rule, an elected node that cannot export a route would keep every other node from serving.
 //
 // Script: export-timeout.
-func (s *Service) Obstacles(act status.Act) Obstacles {
+func (s *Verifier) Obstacles(act status.Act) Obstacles {
 	self := s.view.Node.Self()
 	refusal := s.currentRefusal()
 	s.held = act.Verdict == services.Hold
@@ -73,7 +73,7 @@ func (s *Service) Obstacles(act status.Act) Obstacles {
 }
 
 // currentRefusal says why the routers do not use this node's route at present, or returns "".
-func (s *Service) currentRefusal() string {
+func (s *Verifier) currentRefusal() string {
 	refusal := cmp.Or(s.Summary.Refused, s.network.MissedByPeer)
 	// A stopping node shortens the export timeout, which may then end before `accept_timeout` does. If the routers still seem not to use the
 	// route at that time, they count as having refused it.
@@ -91,7 +91,7 @@ func (s *Service) currentRefusal() string {
 // Without this rule, every failed retry would give the active node the worst rank for a while, which can move its clients.
 //
 // Scripts: retry-changes-no-route, kernel-retry-changes-no-route.
-func (s *Service) trackRetry(act status.Act, overdue bool) {
+func (s *Verifier) trackRetry(act status.Act, overdue bool) {
 	if !act.Announcing() {
 		return
 	}
@@ -110,13 +110,13 @@ func (s *Service) trackRetry(act status.Act, overdue bool) {
 // refused VIP.
 //
 // Script: partial-refusal-not-repeated.
-func (s *Service) postponesRetry() bool {
+func (s *Verifier) postponesRetry() bool {
 	return s.retryMoves && s.refused != "" && s.servedByPeers()
 }
 
 // attemptMovesClients reports whether an attempt to export moves clients even if the routers refuse a route. Either the routers accept some
 // of the VIPs, or one of several announcers makes room for this node.
-func (s *Service) attemptMovesClients() bool {
+func (s *Verifier) attemptMovesClients() bool {
 	taken := func(vip netip.Prefix) bool {
 		places := s.table.corrected(vip).Routes[model.ViaBGP].Places
 		return slices.ContainsFunc(places, func(p announce.Place) bool { return p.State == announce.Present })
@@ -127,7 +127,7 @@ func (s *Service) attemptMovesClients() bool {
 }
 
 // servedByPeers reports whether enough healthy peers are active, and no peer's probes find the service unreachable.
-func (s *Service) servedByPeers() bool {
+func (s *Verifier) servedByPeers() bool {
 	active := 0
 	for peer := range s.view.Node.LivePeers {
 		state := peer.Service(s.view.Name)
@@ -142,7 +142,7 @@ func (s *Service) servedByPeers() bool {
 }
 
 // Retry gives a node another attempt to export at once, on an operator's request.
-func (s *Service) Retry(node string) {
+func (s *Verifier) Retry(node string) {
 	s.Timers.Reset(node)
 	if node == s.view.Node.Self() {
 		s.Refusal.Reason = ""
@@ -154,7 +154,7 @@ func (s *Service) Retry(node string) {
 // TrackRefusal remembers that the routers have refused this node's route, for the alarm. It does so until the route is accepted, or this
 // node is no longer elected for another reason. The fail-back policy does not count as such a reason, because it only delays the next
 // attempt. The argument heldDown says whether this node is in hold-down.
-func (s *Service) TrackRefusal(verdict services.Verdict, heldDown bool) {
+func (s *Verifier) TrackRefusal(verdict services.Verdict, heldDown bool) {
 	awaitsFailback := heldDown || s.view.Model.Rules.Failback == services.FailbackNever
 	passedOver := verdict == services.Withdraw && !awaitsFailback
 	if s.refused != "" {
@@ -177,7 +177,7 @@ func (s *Service) TrackRefusal(verdict services.Verdict, heldDown bool) {
 // The node would try again, and move the clients of the accepted VIP for nothing.
 //
 // Script: partial-refusal-while-held.
-func (s *Service) Accepted() bool {
+func (s *Verifier) Accepted() bool {
 	// A peer needs one `accept_timeout` to notice that the route is missing, and another before it reports that.
 	unchallenged := s.view.Elapsed(s.ExportedSince, 3*s.view.Node.Config().BGP.AcceptTimeout)
 	if s.held && s.retryMoves {

@@ -20,7 +20,7 @@ func isDoubted(p announce.Place) bool { return p.Doubt != announce.NoDoubt }
 
 // correctReadBack corrects a VIP's route status with what the path probes and the peers show. It records a change of the status while a
 // correction applies, and when the correction ends.
-func (s *Service) correctReadBack(vip netip.Prefix) {
+func (s *Verifier) correctReadBack(vip netip.Prefix) {
 	current := s.table.vips[vip]
 	_, wasOverruled := s.table.overruled[vip]
 	awaitsProbe := slices.ContainsFunc(current.Routes[model.ViaKernel].Places, s.isConfirmable)
@@ -62,7 +62,7 @@ func (s *Service) correctReadBack(vip netip.Prefix) {
 // would look refused.
 //
 // Script: site-preference.
-func (s *Service) overruleDoubts(vip netip.Prefix, places []announce.Place, wasOverruled bool) (changed bool) {
+func (s *Verifier) overruleDoubts(vip netip.Prefix, places []announce.Place, wasOverruled bool) (changed bool) {
 	// The route status lags behind the received routes, so it may still say that a peer's route wins although that route has just gone.
 	outdated := wasOverruled && !slices.Contains(s.network.RoutedToPeer, vip)
 	excused := outdated || (s.Refusal.Reason == "" && s.network.SitePreference)
@@ -85,7 +85,7 @@ func (s *Service) overruleDoubts(vip netip.Prefix, places []announce.Place, wasO
 
 // confirmByProbes counts an OSPF route as exported once a path probe has arrived by it. Routers use an LSA at once, but
 // may acknowledge it seconds later, and that time would otherwise be reported as an outage.
-func (s *Service) confirmByProbes(vip netip.Prefix, places []announce.Place) (changed bool) {
+func (s *Verifier) confirmByProbes(vip netip.Prefix, places []announce.Place) (changed bool) {
 	for i := range places {
 		if place := &places[i]; s.isConfirmable(*place) && slices.Contains(s.network.Reached, vip) {
 			if place.State == announce.Pending {
@@ -104,12 +104,12 @@ func (s *Service) confirmByProbes(vip netip.Prefix, places []announce.Place) (ch
 // read-back, which is rhid's query of the routing daemon, has never found. That query may be broken on every node, and each node would then
 // give way to the next for ever. If the query has found the routes before, rhid trusts it, because it notices their loss sooner than path
 // probes do.
-func (s *Service) isConfirmable(p announce.Place) bool {
+func (s *Verifier) isConfirmable(p announce.Place) bool {
 	return p.State == announce.Sent || (p.State == announce.Pending && !p.Host && !s.wasReadBack)
 }
 
 // trackReadBack notes whether the routing daemon has shown all routes of the present announcement.
-func (s *Service) trackReadBack(announcing bool) {
+func (s *Verifier) trackReadBack(announcing bool) {
 	isMissing := func(vip netip.Prefix) bool {
 		count := countPlaces(s.table.vips[vip].Routes[model.ViaKernel].Places)
 		return count.sent+count.present == 0

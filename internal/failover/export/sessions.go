@@ -18,7 +18,7 @@ import (
 
 // CountSessions records whether the service has `min_neighbours` BGP sessions, or all the sessions that are configured for it. The argument
 // `routers` has this node's configured routers. The result is true when a service that has had no router gets enough sessions.
-func (s *Service) CountSessions(routers []config.Router, sessions map[string]observed.Session) (first bool) {
+func (s *Verifier) CountSessions(routers []config.Router, sessions map[string]observed.Session) (first bool) {
 	s.sessionShortage = cmp.Or(sessionShortage(s.view, routers, sessions, true), sessionShortage(s.view, routers, sessions, false))
 	enough := s.sessionShortage == ""
 	isUp := func(r *model.Router) bool { return sessions[r.Place].Established }
@@ -42,13 +42,13 @@ func (s *Service) CountSessions(routers []config.Router, sessions map[string]obs
 
 // RouterWasGivenUp records that this node treats its router as lost because the router fails the clients. The node then counts as having
 // had a router, even if it has never seen a session or adjacency, so the loss is a failure and not part of the start-up.
-func (s *Service) RouterWasGivenUp() { s.hadRouter = true }
+func (s *Verifier) RouterWasGivenUp() { s.hadRouter = true }
 
 // forgetFailedSetup treats a node that loses its first session within SessionSetup (1 s) as one that has had none yet.
 //
 // FRR recreates a neighbour's BFD session when the first BGP session tells FRR the interface, and that resets BGP. If this counted as a
 // failure, a standby would start with the service, and the fail-back would later move every client.
-func (s *Service) forgetFailedSetup() {
+func (s *Verifier) forgetFailedSetup() {
 	if s.view.Node.Now.Sub(s.table.firstSessionAt) < timing.SessionSetup {
 		s.table.hadSession = false
 		s.hadRouter = false
@@ -96,7 +96,7 @@ func sessionShortage(v *view.Service, routers []config.Router, sessions map[stri
 }
 
 // Disconnected reports whether no route of the service can get to any router.
-func (s *Service) Disconnected() bool {
+func (s *Verifier) Disconnected() bool {
 	exportable := func(vip netip.Prefix) bool {
 		return !slices.ContainsFunc(s.table.daemonFaults, func(fault DaemonFault) bool { return fault.affects(vip) })
 	}
@@ -112,7 +112,7 @@ func (f DaemonFault) affects(vip netip.Prefix) bool {
 
 // noRouter says why this node has no router for the service. The Code is empty if it has one, and also while a node that
 // has just started waits for its first session.
-func (s *Service) noRouter() services.Reason {
+func (s *Verifier) noRouter() services.Reason {
 	for _, fault := range s.table.daemonFaults {
 		if s.view.Via(model.ViaKernel) && slices.ContainsFunc(s.view.VIPs(), fault.affects) {
 			return services.Reason{Code: services.CodeNoRouter, Evidence: fault.Reason}

@@ -16,10 +16,10 @@
 //
 //  1. A node is elected and announces. Every node starts a timer for that node ([Timers.Update]).
 //  2. The router acknowledges the route, and package announce reads that back ([Table.Apply]).
-//  3. [Service.Update] finds that all routes are exported. The node gossips that, the timers stop, and the
+//  3. [Verifier.Update] finds that all routes are exported. The node gossips that, the timers stop, and the
 //     old active node can go on with its handover.
 //
-// If step 3 does not come within `handover_timeout` (10 s), the node is overdue ([Service.Obstacles]), and the
+// If step 3 does not come within `handover_timeout` (10 s), the node is overdue ([Verifier.Obstacles]), and the
 // next candidate is elected. The first node is tried again after 20 s, then after 40 s, and so on.
 //
 // The scripts that the rules name are in internal/test/sim/testdata.

@@ -33,7 +33,7 @@ func ipv6VIP() netip.Prefix   { return netip.MustParsePrefix("2001:db8::10/128")
 
 // fixture is service atm, with one VIP over BGP, on node self. Its peers a and b are up, and it has the routers r1 and r2.
 type fixture struct {
-	Service
+	Verifier
 
 	v    *view.Service
 	vips *Table
@@ -60,7 +60,7 @@ func newFixture() *fixture {
 	conf.VIP = &config.ServiceVIP{}
 	v := &view.Service{Clock: node.Clock, Node: node, Name: "atm", Model: &model.Service{Conf: conf}}
 	table := NewTable()
-	return &fixture{Service: NewService(v, table), v: v, vips: table, conf: conf}
+	return &fixture{Verifier: NewVerifier(v, table), v: v, vips: table, conf: conf}
 }
 
 func (f *fixture) advance(d time.Duration) {

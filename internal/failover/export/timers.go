@@ -18,7 +18,7 @@ import (
 // Timers has a timer for each node that is elected and has not exported its route.
 type Timers struct {
 	view   *view.Service
-	byNode map[string]services.HandoverTimer // has entries only for the timers that run
+	byNode map[string]services.ExportTimer // has entries only for the timers that run
 
 	refusedNow    bool // this node has sent its route, but the routers do not use it
 	refusedBefore bool // the routers refused this node's last route, and may still refuse the present one
@@ -74,7 +74,7 @@ func (t *Timers) Reset(node string) {
 
 // Configure forgets the nodes that a reload has removed.
 func (t *Timers) Configure() {
-	maps.DeleteFunc(t.byNode, func(node string, _ services.HandoverTimer) bool { return !t.view.Node.IsConfigured(node) })
+	maps.DeleteFunc(t.byNode, func(node string, _ services.ExportTimer) bool { return !t.view.Node.IsConfigured(node) })
 }
 
 // giveUp ends a node's attempt at once, as if its time had run out.
@@ -110,12 +110,12 @@ func (t *Timers) observe(node string, elected, exported bool) {
 	}
 }
 
-func (t *Timers) set(node string, timer services.HandoverTimer) {
+func (t *Timers) set(node string, timer services.ExportTimer) {
 	if t.byNode == nil {
-		t.byNode = map[string]services.HandoverTimer{}
+		t.byNode = map[string]services.ExportTimer{}
 	}
 	t.byNode[node] = timer
-	if timer == (services.HandoverTimer{}) {
+	if timer == (services.ExportTimer{}) {
 		t.Reset(node)
 	}
 }

@@ -10,11 +10,11 @@ import (
 // Capability: backup routes.
 
 // CutOff reports whether this node could not reach the active node at the last Update.
-func (s *Service) CutOff() bool { return !s.cutOffSince.IsZero() }
+func (s *Rater) CutOff() bool { return !s.cutOffSince.IsZero() }
 
 // CutOffJustEnded reports whether this node became able to reach the active node again less than timing.LossConfirm (300 ms) ago. The other
 // nodes of this site may still be reporting that they cannot reach it.
-func (s *Service) CutOffJustEnded(clock *timing.Clock) bool {
+func (s *Rater) CutOffJustEnded(clock *timing.Clock) bool {
 	return clock.Within(s.cutOffUntil, timing.LossConfirm)
 }
 
@@ -44,7 +44,7 @@ func limitIfCutOff(state *services.State, in *Input) {
 // Without this rule, the second node of the site could take the service for a moment, and clients would move twice.
 //
 // Script: site-returns-in-order.
-func (s *Service) trackCutOff(in *Input) {
+func (s *Rater) trackCutOff(in *Input) {
 	cutOff := in.Network.CutOff != ""
 	expected := in.Network.ColdStarting || in.InDrill
 	if !cutOff && !expected && s.view.Elapsed(s.cutOffSince, in.Network.Propagation) {
@@ -65,6 +65,6 @@ func (s *Service) trackCutOff(in *Input) {
 // Without this rule, the hold-down would make b1 less fit than b2, and the site's clients would move from b1 to b2 without need.
 //
 // Script: backup-becomes-first-announcer.
-func (s *Service) joinsBackup(in *Input, peer string, state *services.State) bool {
+func (s *Rater) joinsBackup(in *Input, peer string, state *services.State) bool {
 	return in.Plan.Reason.Code == services.CodeBackup && state.Term > in.Term && !s.view.Node.IsRemote(peer)
 }

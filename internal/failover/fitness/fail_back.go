@@ -23,7 +23,7 @@ type returnWait struct {
 }
 
 // AwaitEarlierNode runs after an election. It finds the node that waitForEarlierNode waits for.
-func (s *Service) AwaitEarlierNode(plan *services.Decision) {
+func (s *Rater) AwaitEarlierNode(plan *services.Decision) {
 	node := s.findReturningNode(plan)
 	if node != s.wait.node && s.wait.due {
 		s.view.Recheck()
@@ -33,7 +33,7 @@ func (s *Service) AwaitEarlierNode(plan *services.Decision) {
 
 // ApproveFailback ends the hold-down, and any wait for another node, on an operator's request. It reports whether this node is healthy
 // enough for a fail-back.
-func (s *Service) ApproveFailback() bool {
+func (s *Rater) ApproveFailback() bool {
 	s.wait.waived = s.tracker.ApproveFailback()
 	return s.wait.waived
 }
@@ -50,7 +50,7 @@ func (s *Service) ApproveFailback() bool {
 // terminal would be reset twice.
 //
 // Scripts: spare-boots-first, main-node-keeps-failing, ready-spare-awaits-main-node.
-func (s *Service) waitForEarlierNode(state *services.State, in *Input) bool {
+func (s *Rater) waitForEarlierNode(state *services.State, in *Input) bool {
 	w := &s.wait
 	hasNode := w.node != ""
 	w.due = state.Fitness == services.Ready
@@ -68,7 +68,7 @@ func (s *Service) waitForEarlierNode(state *services.State, in *Input) bool {
 
 // findReturningNode returns a recovering peer that is earlier in the takeover order, and so would soon take the service from this node if
 // this node took it now. It returns "" if there is none.
-func (s *Service) findReturningNode(plan *services.Decision) (node string) {
+func (s *Rater) findReturningNode(plan *services.Decision) (node string) {
 	mode := s.view.Model.Rules.Failback
 	if mode == services.FailbackManual || mode == services.FailbackNever {
 		return ""
@@ -101,7 +101,7 @@ func (s *Service) findReturningNode(plan *services.Decision) (node string) {
 // justifiesWait reports whether this standby can delay its fail-back because of the candidate c: c is elected and serves well, and this
 // standby would take the service from c. A delay that has begun also lasts through a failover. Otherwise this standby would compete with
 // the node that takes over.
-func (s *Service) justifiesWait(c, self *services.Candidate) bool {
+func (s *Rater) justifiesWait(c, self *services.Candidate) bool {
 	if !c.Chosen || !s.competes(c, self) {
 		return false
 	}
@@ -116,13 +116,13 @@ func (s *Service) justifiesWait(c, self *services.Candidate) bool {
 
 // competes reports whether a candidate is another node in the same election as this node. With `scope: site`, each site has its own
 // election.
-func (s *Service) competes(c, self *services.Candidate) bool {
+func (s *Rater) competes(c, self *services.Candidate) bool {
 	return c.Node != self.Node && (s.view.Model.Conf.Scope != "site" || c.Site == self.Site)
 }
 
 // isReturning reports whether a peer is expected to become Ready by itself. Flap damping lasts for many minutes, so a damped peer is worth
 // waiting for only if this node was damped too.
-func (s *Service) isReturning(c *services.Candidate) bool {
+func (s *Rater) isReturning(c *services.Candidate) bool {
 	peer := s.view.Node.Peer(c.Node)
 	if peer == nil || c.IsBlocked() {
 		return false
@@ -151,7 +151,7 @@ func (s *Service) isReturning(c *services.Candidate) bool {
 // Without this rule, a rolling upgrade or a restart of each proxy would take the service through every node before it returns to the first.
 //
 // Scripts: rolling-upgrade, proxies-restart-in-turn.
-func (s *Service) describeRestart(state *services.State, in *Input) {
+func (s *Rater) describeRestart(state *services.State, in *Input) {
 	hasFault := !s.tracker.Starting() || s.impaired || s.blocked || in.SteppedDown != ""
 	s.pastFirstHoldDown = s.pastFirstHoldDown || s.wait.due || hasFault
 	heldDown := state.Code == services.CodeFailback && state.Soon
@@ -176,7 +176,7 @@ func (s *Service) describeRestart(state *services.State, in *Input) {
 // Without this rule, a failover would first try a standby that is known to drop the clients, which costs a second move.
 //
 // Scripts: blocked-standby-comes-last, blocked-standby-is-last-resort.
-func (s *Service) trackBlock(in *Input) bool {
+func (s *Rater) trackBlock(in *Input) bool {
 	wasBlocked := s.blocked
 	s.blocked = in.Blocked && !in.Announcing
 	if !wasBlocked || s.blocked || in.Announcing {

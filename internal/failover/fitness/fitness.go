@@ -19,7 +19,7 @@
 // If a2 fails during step 2, a1 is elected at once, and its hold-down ends. If no node is active when a1
 // recovers, it skips the hold-down.
 //
-// [Service.Update] applies the rules in order. The scripts that the rules name are in internal/test/sim/testdata.
+// [Rater.Update] applies the rules in order. The scripts that the rules name are in internal/test/sim/testdata.
 package fitness
 
 import (
@@ -33,8 +33,8 @@ import (
 	"rhid/services"
 )
 
-// Service is the fitness of this node for one service.
-type Service struct {
+// Rater rates the fitness of this node for one service.
+type Rater struct {
 	view *view.Service
 	dns  *dns.Steering
 
@@ -100,29 +100,29 @@ type Input struct {
 	Victim    bool // the drill simulates a failure of the service on this node
 }
 
-// NewService returns the fitness of a service whose health is unknown.
-func NewService(v *view.Service, steering *dns.Steering) Service {
-	return Service{tracker: services.NewTracker(services.Rules{}), view: v, dns: steering}
+// NewRater returns the fitness of a service whose health is unknown.
+func NewRater(v *view.Service, steering *dns.Steering) Rater {
+	return Rater{tracker: services.NewTracker(services.Rules{}), view: v, dns: steering}
 }
 
 // Configure takes the service's fail-back policy and flap damping settings from a new configuration.
-func (s *Service) Configure() { s.tracker.Configure(s.view.Model.Rules) }
+func (s *Rater) Configure() { s.tracker.Configure(s.view.Model.Rules) }
 
 // ObserveHealth records the result of the health checks.
-func (s *Service) ObserveHealth(health services.Health, why services.Reason) {
+func (s *Rater) ObserveHealth(health services.Health, why services.Reason) {
 	s.tracker.Observe(health, why, s.view.Node.Now)
 }
 
 // HasNeverFailed reports whether this node has not failed since the daemon started.
-func (s *Service) HasNeverFailed() bool { return s.tracker.Starting() }
+func (s *Rater) HasNeverFailed() bool { return s.tracker.Starting() }
 
 // EndHoldDownForClients ends this node's hold-down. It is called when the routers send all the clients to this node anyway, so that the
 // fail-back moves no client.
-func (s *Service) EndHoldDownForClients() { s.tracker.ApproveFailback() }
+func (s *Rater) EndHoldDownForClients() { s.tracker.ApproveFailback() }
 
 // Update returns the fitness and its reason. It first updates the hold-down and the damping, then computes the fitness that these two and
 // the health allow, and finally applies the limits.
-func (s *Service) Update(in *Input) services.State {
+func (s *Rater) Update(in *Input) services.State {
 	s.trackRouters(in)
 	if in.Victim {
 		// This node served until a drill simulated its failure. It must be able to take the service back, even if it cannot reach the new active
@@ -168,7 +168,7 @@ func (s *Service) Update(in *Input) services.State {
 // keepDNSClients keeps this site in the DNS answers when a Ready node starts a hold-down without having failed. The only purpose of such a
 // hold-down is to keep the VIP at another node. The argument yields says whether this kind of hold-down applies: this node has just ceased
 // to be a blocked standby, or waits for an earlier node of the takeover order.
-func (s *Service) keepDNSClients(state *services.State, yields bool) {
+func (s *Rater) keepDNSClients(state *services.State, yields bool) {
 	begins := yields && s.wasReady
 	s.onlyYields = state.Code == services.CodeFailback && (s.onlyYields || begins)
 	if s.onlyYields && s.dns.Lists(s.view.Name) {

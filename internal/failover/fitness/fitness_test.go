@@ -42,7 +42,7 @@ dns:
 
 // fixture is a service that has just become healthy on node self, whose peers are up.
 type fixture struct {
-	Service
+	Rater
 
 	v *view.Service
 }
@@ -63,7 +63,7 @@ func newFixture(t *testing.T, service string) *fixture {
 	steering := dns.New(node)
 	steering.Configure()
 	v := &view.Service{Clock: node.Clock, Node: node, Name: service, Model: &model.Service{Conf: conf}}
-	f := &fixture{Service: NewService(v, steering), v: v}
+	f := &fixture{Rater: NewRater(v, steering), v: v}
 	f.tracker.Configure(services.Rules{Delay: holdDown, Damping: services.Damping{Penalty: 10, Suppress: 15, Reuse: 7, HalfLife: time.Hour}})
 	f.observe(services.HealthUp, services.CodeHealthy)
 	return f

@@ -16,7 +16,7 @@ import "rhid/services"
 // Without this rule, a router's restarts would damp the active node, and its clients would move to a standby without need.
 //
 // Script: router-restarts.
-func (s *Service) trackRouters(in *Input) {
+func (s *Rater) trackRouters(in *Input) {
 	if in.Export.HadRouter {
 		s.tracker.Routed(in.Export.NoRouter, s.view.Now)
 	}
@@ -27,7 +27,7 @@ func (s *Service) trackRouters(in *Input) {
 
 // trackDemotions counts each new Input.Demotion, such as a failed link, towards flap damping. It also starts a hold-down after two kinds of
 // recovery that services.Tracker does not see: a listener is back, or a colocated service has recovered.
-func (s *Service) trackDemotions(in *Input) {
+func (s *Rater) trackDemotions(in *Input) {
 	demoted := in.Demotion.Code != ""
 	if demoted && !s.demoted {
 		s.tracker.Penalise(s.view.Now)
@@ -50,7 +50,7 @@ func (s *Service) trackDemotions(in *Input) {
 
 // trackSetbacks counts a restart of the proxy, or a step-down that has ended by itself, towards flap damping, unless this node has kept the
 // service. A node that is still handing over after a restart starts a hold-down, as a standby does.
-func (s *Service) trackSetbacks(in *Input) {
+func (s *Rater) trackSetbacks(in *Input) {
 	hasRestarted := s.proxyExited && !in.ProxyExited
 	s.proxyExited = in.ProxyExited
 	if (hasRestarted || in.Recovered) && in.Plan.Verdict != services.Announce {
@@ -70,7 +70,7 @@ func (s *Service) trackSetbacks(in *Input) {
 // Without this rule, servers that stop in one site after the other would damp the first site's nodes, which are on backup servers twice.
 //
 // Script: servers-stop-for-the-night.
-func (s *Service) trackIncident(in *Input) {
+func (s *Rater) trackIncident(in *Input) {
 	s.tracker.Prolong(in.LacksActiveServers || in.Demotion.Code != "" || in.ProxyExited || in.SteppedDown != "")
 }
 
@@ -83,7 +83,7 @@ func (s *Service) trackIncident(in *Input) {
 // The clients would go to another standby, and then back to b1.
 //
 // Script: skipped-hold-down-ends-with-route.
-func (s *Service) confirmEndedHoldDown(in *Input) {
+func (s *Rater) confirmEndedHoldDown(in *Input) {
 	if !in.Announcing {
 		s.tracker.Withdrawn()
 	}
@@ -91,7 +91,7 @@ func (s *Service) confirmEndedHoldDown(in *Input) {
 
 // updateHoldDown tells the tracker whether another node is active. The only purpose of a hold-down is to keep this node from taking a
 // service away from another node, so the hold-down is skipped if no other node is active when this node recovers.
-func (s *Service) updateHoldDown(in *Input) {
+func (s *Rater) updateHoldDown(in *Input) {
 	node := s.view.Node
 	restarted := s.restart.Resumes(s.dns, s.view, s.tracker.Starting(), in.Export.HadRouter)
 	if !node.Settled() || in.Listens {
@@ -113,7 +113,7 @@ func (s *Service) updateHoldDown(in *Input) {
 // findActivePeers looks at the peers of this election whose routes have been sent to a router. The result otherActive reports whether one
 // of those peers is a reason for a hold-down. earlierActive reports whether this node announces too, and one of those peers announced
 // first.
-func (s *Service) findActivePeers(in *Input, coldStart bool) (otherActive, earlierActive bool) {
+func (s *Rater) findActivePeers(in *Input, coldStart bool) (otherActive, earlierActive bool) {
 	for peer := range s.view.Node.LivePeers {
 		state := peer.Service(s.view.Name)
 		active := state.Announcing && (state.Places > 0 || state.Sent)
@@ -140,7 +140,7 @@ func (s *Service) findActivePeers(in *Input, coldStart bool) (otherActive, earli
 // Without this rule, a few seconds of lost gossip would move the clients in spite of `failback: manual`.
 //
 // Script: hold-down-resumes-after-partition.
-func (s *Service) resumeHoldDown(in *Input, earlierActive bool) {
+func (s *Rater) resumeHoldDown(in *Input, earlierActive bool) {
 	s.preempts = earlierActive && !in.Shifting
 	if s.preempts {
 		s.tracker.ResumeHoldDown(s.view.Node.Now)
@@ -157,7 +157,7 @@ func (s *Service) resumeHoldDown(in *Input, earlierActive bool) {
 // during the handover, and so would restart the hold-down of b1.
 //
 // Script: drain-during-hold-down.
-func (s *Service) hasPriorClaim(in *Input, peer string, state *services.State) bool {
+func (s *Rater) hasPriorClaim(in *Input, peer string, state *services.State) bool {
 	own := services.State{Announcing: true, Term: in.Term, TookOverFrom: in.TookOverFrom}
 	yields := own.Supersedes(peer, state, len(s.view.Model.Conf.Order)) || in.Plan.Candidate(peer).IsDrained()
 	return state.Fitness >= services.Trial && state.Term < in.Term && !yields
@@ -173,7 +173,7 @@ func (s *Service) hasPriorClaim(in *Input, peer string, state *services.State) b
 // Without this rule, the node would take the clients back at its next attempt, even with `failback: manual`.
 //
 // Scripts: failed-export-keeps-hold-down, hung-speaker-awaits-failback.
-func (s *Service) holdDownAfterImpairment(in *Input) {
+func (s *Rater) holdDownAfterImpairment(in *Input) {
 	health, _ := s.tracker.State(s.view.Now)
 	degraded := health.Code == services.CodeDegraded || in.Demotion.Code != ""
 	impaired := in.Export.Overdue || degraded || in.RuledOut || s.view.Node.Rejected()
@@ -186,7 +186,7 @@ func (s *Service) holdDownAfterImpairment(in *Input) {
 
 // EndHoldDownIfBest runs after an election. It ends the hold-down of a node that is the best announcer anyway, because
 // that node has nothing to wait for.
-func (s *Service) EndHoldDownIfBest(plan *services.Decision) {
+func (s *Rater) EndHoldDownIfBest(plan *services.Decision) {
 	best := plan.Verdict == services.Announce && plan.Rank == 0 && !plan.Degraded && !plan.Draining
 	if !best || !s.view.Node.Settled() {
 		return

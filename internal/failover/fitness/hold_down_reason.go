@@ -70,7 +70,7 @@ func (r HoldDownReason) describe() (event string, isShared bool) {
 //
 // If other nodes start a hold-down at the same moment, each place in the takeover order adds HoldDownStagger. If all the hold-downs ended
 // together, every node would announce.
-func (s *Service) StartHoldDown(why HoldDownReason) {
+func (s *Rater) StartHoldDown(why HoldDownReason) {
 	start := s.view.Node.Now
 	if _, isShared := why.describe(); isShared {
 		place := max(0, slices.Index(s.view.Model.Conf.Order, s.view.Node.Self()))
@@ -81,7 +81,7 @@ func (s *Service) StartHoldDown(why HoldDownReason) {
 }
 
 // explainHoldDown adds the reason of a running hold-down to the tracker's state, and forgets the reason once no hold-down runs.
-func (s *Service) explainHoldDown(state *services.State) {
+func (s *Rater) explainHoldDown(state *services.State) {
 	if state.Code != services.CodeFailback {
 		s.holdDownReason = 0
 	}

@@ -77,7 +77,7 @@ func limitIfStopping(state *services.State, node *view.Node, in *Input) {
 // applyOverload keeps an overloaded node from taking more services. If a DNS name lists the service, the hold-down after the overload keeps
 // the code CodeOverloaded. The site then gets its DNS clients back in steps, whereas a hold-down with any other code would take all of
 // those clients away.
-func (s *Service) applyOverload(state *services.State, in *Input) {
+func (s *Rater) applyOverload(state *services.State, in *Input) {
 	if in.Overload.State == checks.Down && !in.Announcing {
 		why := "overloaded, so it accepts no further services: " + in.Overload.Detail
 		state.Limit(services.Trial, services.Reason{Code: services.CodeOverloaded, Evidence: why})

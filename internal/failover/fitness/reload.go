@@ -13,7 +13,7 @@ import (
 
 // ExpectFailure starts a planned handover after a reload whose health checks are expected to fail while peers can serve.
 // The rule is failingReload.apply.
-func (s *Service) ExpectFailure(reason string) {
+func (s *Rater) ExpectFailure(reason string) {
 	node := s.view.Node
 	conf := node.Config().Cluster
 	s.reload = failingReload{
@@ -24,7 +24,7 @@ func (s *Service) ExpectFailure(reason string) {
 }
 
 // ExpectsFailure reports whether a handover that ExpectFailure started is under way.
-func (s *Service) ExpectsFailure() bool { return !s.reload.deadline.IsZero() }
+func (s *Rater) ExpectsFailure() bool { return !s.reload.deadline.IsZero() }
 
 // failingReload describes a reload whose new health checks are expected to fail, while this node hands the service over because of that
 // reload. At all other times it is the zero value.

@@ -11,7 +11,7 @@ import (
 
 // FailuresBehindProxy returns the backends to which this node's proxy cannot connect clients. The argument announcingSince is zero on a
 // standby. Clients that failed before that time make no outage.
-func (s *Service) FailuresBehindProxy(announcingSince time.Time) (failures []cluster.ProxyFailure) {
+func (s *Evaluator) FailuresBehindProxy(announcingSince time.Time) (failures []cluster.ProxyFailure) {
 	members := s.view.Model.Members
 	hasWorkingProxy := func(id string) bool {
 		return s.checks.byID[id].watchesClients && s.checks.byID[id].clientFailures == nil
@@ -39,12 +39,12 @@ func (s *Service) FailuresBehindProxy(announcingSince time.Time) (failures []clu
 }
 
 // ProxyChecks returns the IDs of the service's health checks that read a proxy's counters.
-func (s *Service) ProxyChecks() []string {
+func (s *Evaluator) ProxyChecks() []string {
 	return slices.DeleteFunc(slices.Clone(s.view.Model.Members), func(id string) bool { return !s.checks.byID[id].watchesClients })
 }
 
 // indirectCause returns why the health checks are down, if each of those that are down has only an indirect sign. Otherwise it returns "".
-func (s *Service) indirectCause() (cause cluster.ProxyFailureCause) {
+func (s *Evaluator) indirectCause() (cause cluster.ProxyFailureCause) {
 	for _, id := range s.view.Model.Members {
 		switch c := s.checks.byID[id]; {
 		case c.State != checks.Down:
@@ -60,7 +60,7 @@ func (s *Service) indirectCause() (cause cluster.ProxyFailureCause) {
 }
 
 // portsOf returns the ports of the service that a failure may be about.
-func (s *Service) portsOf(f *checks.ClientFailure) []uint16 {
+func (s *Evaluator) portsOf(f *checks.ClientFailure) []uint16 {
 	if f.Ports != nil {
 		return f.Ports
 	}

@@ -48,7 +48,7 @@ services: [{name: atm, vips: [10.255.0.10/32], via: [kernel], %s}]
 
 // fixture is service atm on a single node.
 type fixture struct {
-	Service
+	Evaluator
 
 	t   *testing.T
 	all *Checks
@@ -72,7 +72,7 @@ func newFixture(t *testing.T, serviceKeys, topLevelKeys string) *fixture {
 	t.Helper()
 	v := &view.Service{Node: &view.Node{Clock: timing.At(time.Unix(1e9, 0))}, Name: "atm"}
 	f := &fixture{t: t, all: NewChecks(v.Node), v: v}
-	f.Service = NewService(v, f.all)
+	f.Evaluator = NewEvaluator(v, f.all)
 	f.reload(serviceKeys, topLevelKeys)
 	return f
 }

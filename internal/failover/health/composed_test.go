@@ -48,7 +48,7 @@ func TestCompositionWorksInEveryPlace(t *testing.T) {
 			text := fmt.Sprintf(composedConfig, composition, reference)
 			v := &view.Service{Node: &view.Node{Clock: timing.At(time.Unix(1e9, 0))}, Name: "atm"}
 			f := &fixture{t: t, all: NewChecks(v.Node), v: v}
-			f.Service = NewService(v, f.all)
+			f.Evaluator = NewEvaluator(v, f.all)
 			for _, s := range steps {
 				text = f.reloadText(text) // the state survives a reload, also from the last good copy
 				got := f.statesWith(s.down)

@@ -24,9 +24,9 @@ import (
 type Keeper struct {
 	view     *view.Service
 	last     *last.Result
-	health   *health.Service
-	evidence *evidence.Service
-	fitness  *fitness.Service
+	health   *health.Evaluator
+	evidence *evidence.Analyser
+	fitness  *fitness.Rater
 	contact  *contact.Tracker
 	proxy    *proxy.Monitor
 	serving  *serving.Judge

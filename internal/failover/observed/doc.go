@@ -7,6 +7,6 @@
 //   - A service probe is a TCP SYN to a port of a VIP, or an ICMP echo request. It shows what a client would get.
 //   - The routers advertise their best routes back to this node, or a local OSPF daemon installs them in the kernel.
 //
-// [Network] has the facts that all services share, and [Service] has the facts about one service's VIPs and routes. The methods either
+// [Network] has the facts that all services share, and [Facts] has the facts about one service's VIPs and routes. The methods either
 // record a fact, or read facts without waiting for any timer.
 package observed

@@ -19,7 +19,7 @@ import (
 type KeptLSAs struct{ Since, Until time.Time }
 
 // HasIPv4LSAs reports whether the service has an IPv4 VIP in OSPF.
-func (s *Service) HasIPv4LSAs() bool {
+func (s *Facts) HasIPv4LSAs() bool {
 	return s.view.Via(model.ViaKernel) && slices.ContainsFunc(s.view.VIPs(), func(vip netip.Prefix) bool { return vip.Addr().Is4() })
 }
 
@@ -33,7 +33,7 @@ func (s *Service) HasIPv4LSAs() bool {
 // Without this rule, a failover just after a move would leave the clients behind an FRR router without a route for up to 20 s.
 //
 // Script: kept-lsa-needs-no-wait.
-func (s *Service) KeepFlushedLSAs() {
+func (s *Facts) KeepFlushedLSAs() {
 	node := s.view.Node
 	if !s.HasIPv4LSAs() || !node.Published.Has(cluster.CapabilityKeptLSAs) || !node.LivePeersHave(cluster.CapabilityKeptLSAs) {
 		return
@@ -47,7 +47,7 @@ func (s *Service) KeepFlushedLSAs() {
 
 // ForgottenAt returns the time by which every OSPF router and host has forgotten the LSA that the peer last withdrew. It returns zero if
 // the peer has never withdrawn its route.
-func (s *Service) ForgottenAt(peer string) time.Time {
+func (s *Facts) ForgottenAt(peer string) time.Time {
 	flushedAt := s.Peer(peer).FlushedAt
 	if flushedAt.IsZero() {
 		return time.Time{}

@@ -32,7 +32,7 @@ type PeerRoute struct {
 }
 
 // Peer returns the history of a peer's route, which is empty at first.
-func (s *Service) Peer(node string) *PeerRoute {
+func (s *Facts) Peer(node string) *PeerRoute {
 	if route := s.peers[node]; route != nil {
 		return route
 	}
@@ -40,7 +40,7 @@ func (s *Service) Peer(node string) *PeerRoute {
 }
 
 // recordOf returns the entry in which to write the facts about a peer's route.
-func (s *Service) recordOf(node string) *PeerRoute {
+func (s *Facts) recordOf(node string) *PeerRoute {
 	route := s.peers[node]
 	if route == nil {
 		route = new(PeerRoute)
@@ -51,7 +51,7 @@ func (s *Service) recordOf(node string) *PeerRoute {
 
 // TrackPeers records what the peers report. It returns the peers whose route has just been exported, and the peers that are heard again and
 // have begun to announce meanwhile.
-func (s *Service) TrackPeers() (exported, missed []string) {
+func (s *Facts) TrackPeers() (exported, missed []string) {
 	for peer := range s.view.Node.Peers {
 		route := s.recordOf(peer.Name)
 		state := peer.Service(s.view.Name)
@@ -80,7 +80,7 @@ func (s *Service) TrackPeers() (exported, missed []string) {
 
 // trackContact records whether a peer is unheard. The peer counts as unheard until this node has its current state again, which can be a
 // moment after the peer's heartbeat has returned.
-func (s *Service) trackContact(route *PeerRoute, peer *cluster.NodeView) {
+func (s *Facts) trackContact(route *PeerRoute, peer *cluster.NodeView) {
 	switch {
 	case peer.Liveness == cluster.Dead:
 		route.unheard = true
@@ -90,7 +90,7 @@ func (s *Service) trackContact(route *PeerRoute, peer *cluster.NodeView) {
 	}
 }
 
-func (s *Service) trackAnnouncement(route *PeerRoute, state *cluster.ServiceState, announcing bool) {
+func (s *Facts) trackAnnouncement(route *PeerRoute, state *cluster.ServiceState, announcing bool) {
 	wasAnnouncing := !route.AnnouncingSince.IsZero()
 	if announcing != wasAnnouncing || state.Rank != route.rank || state.Takeover != route.takeover {
 		s.RoutesChanged()
@@ -123,7 +123,7 @@ func (r *PeerRoute) beganUnheard(state *cluster.ServiceState) bool {
 }
 
 // LastWithdrawal returns when this node or a live peer last stopped announcing.
-func (s *Service) LastWithdrawal() time.Time {
+func (s *Facts) LastWithdrawal() time.Time {
 	last := s.WithdrawnAt
 	for peer := range s.view.Node.LivePeers {
 		last = timing.Latest(last, s.Peer(peer.Name).WithdrawnAt)

@@ -35,7 +35,7 @@ func (n *Network) restoreOpenPaths(stored []cluster.ProbedSites) {
 // Without this rule, restarting the last node would end the critical alarm although its clients still fail.
 //
 // Script: restart-keeps-outage-alarm.
-func (s *Service) RestoreHistory(vip netip.Prefix) {
+func (s *Facts) RestoreHistory(vip netip.Prefix) {
 	if path := s.Paths[vip]; path != nil {
 		path.EverAnswered = true
 		path.PassedInSite = true
@@ -51,7 +51,7 @@ func (s *Service) RestoreHistory(vip netip.Prefix) {
 // Without this rule, a standby that starts after a fault could not report the fault, and the active node would remain a black hole.
 //
 // Script: observer-restarts.
-func (s *Service) learnPathHistory() {
+func (s *Facts) learnPathHistory() {
 	for vip, path := range s.Paths {
 		if ContainsOther(path.Nodes, s.view.Node.Self()) {
 			path.PassedInSite = true
@@ -82,7 +82,7 @@ func (s *Service) learnPathHistory() {
 // Without this rule, a standby that starts after a port has failed could not report that port as lost.
 //
 // Script: observer-of-port-restarts.
-func (s *Service) LearnPortHistory(elected bool) {
+func (s *Facts) LearnPortHistory(elected bool) {
 	if len(s.view.Model.Conf.Ports) == 0 {
 		return
 	}

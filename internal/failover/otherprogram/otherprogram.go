@@ -26,9 +26,9 @@ import (
 type Detector struct {
 	view     *view.Service
 	last     *last.Result
-	health   *health.Service
-	evidence *evidence.Service
-	fitness  *fitness.Service
+	health   *health.Evaluator
+	evidence *evidence.Analyser
+	fitness  *fitness.Rater
 
 	sign         lanwatch.Sign // the highest of the VIPs' signs
 	wasSeen      bool          // There has been an owner since this node started.
@@ -47,7 +47,7 @@ type Detector struct {
 }
 
 // NewDetector returns the state of a node that knows of no owner.
-func NewDetector(v *view.Service, previous *last.Result, h *health.Service, e *evidence.Service, f *fitness.Service) Detector {
+func NewDetector(v *view.Service, previous *last.Result, h *health.Evaluator, e *evidence.Analyser, f *fitness.Rater) Detector {
 	return Detector{view: v, last: previous, health: h, evidence: e, fitness: f}
 }
 

@@ -29,8 +29,8 @@ func PortsOf(conf *config.Service) (ports []cluster.ServicePort) {
 	return ports
 }
 
-// Service is this node's readiness for one service. In the zero value, standby probes are turned off.
-type Service struct {
+// Assessor assesses this node's readiness for one service. In the zero value, standby probes are turned off.
+type Assessor struct {
 	ports     []port
 	testedAt  time.Time // when the latest run of the standby probes began
 	askedAt   time.Time // when UrgentTests last asked for a test
@@ -69,7 +69,7 @@ type Input struct {
 func (in Input) blocksEveryPort() bool { return in.HostFault != "" && !in.Announcing }
 
 // Configure sets the ports to test. Ports that were configured before keep their results.
-func (s *Service) Configure(wanted []cluster.ServicePort) {
+func (s *Assessor) Configure(wanted []cluster.ServicePort) {
 	old := s.ports
 	s.ports = make([]port, len(wanted))
 	for i, id := range wanted {
@@ -84,7 +84,7 @@ func (s *Service) Configure(wanted []cluster.ServicePort) {
 }
 
 // Observe records the results of one run of the standby probes, and reports whether the service must be evaluated again.
-func (s *Service) Observe(findings Findings, began time.Time) (changed bool) {
+func (s *Assessor) Observe(findings Findings, began time.Time) (changed bool) {
 	if began.Before(s.testedAt) {
 		// A run that began later has already reported (see UrgentTests), so these results are out of date.
 		return false
@@ -106,7 +106,7 @@ func (s *Service) Observe(findings Findings, began time.Time) (changed bool) {
 
 // Judge works out which ports are blocked at this node. It reports whether the node is a blocked standby: some port was blocked when it
 // could last be tested, or the host has a fault that affects every port.
-func (s *Service) Judge(v *view.Service, in Input) (blocked bool) {
+func (s *Assessor) Judge(v *view.Service, in Input) (blocked bool) {
 	for i := range s.ports {
 		p := &s.ports[i]
 		if in.ChecksFail && p.Finding == cluster.StandbyNoListener {
@@ -128,7 +128,7 @@ func (s *Service) Judge(v *view.Service, in Input) (blocked bool) {
 
 // Update works out which ports are blocked, and prepares the results for gossip. It reports whether the ports should be tested at once,
 // because this node has just stepped down.
-func (s *Service) Update(v *view.Service, in Input) (retest bool) {
+func (s *Assessor) Update(v *view.Service, in Input) (retest bool) {
 	s.Judge(v, in)
 	s.publish(&v.Clock, in)
 	return len(s.ports) > 0 && s.stepDown.follow(in.SteppedDownAt, s.testedAt, s.ports, hasOnlyLastResorts(v))
@@ -137,7 +137,7 @@ func (s *Service) Update(v *view.Service, in Input) (retest bool) {
 // UrgentTests returns the ports that need a standby probe at once, at most once in each [timing.StandbyUrgent]. It is called while a loss
 // of probes is not yet confirmed, so that the active node learns whether the firewall rules that cause the loss have just reached its
 // standbys too. It is also called while an operator's fail-back waits for a blocked node.
-func (s *Service) UrgentTests(clock *timing.Clock) (ports []cluster.ServicePort) {
+func (s *Assessor) UrgentTests(clock *timing.Clock) (ports []cluster.ServicePort) {
 	if len(s.ports) == 0 || clock.Within(s.askedAt, timing.StandbyUrgent) {
 		return nil
 	}
@@ -171,7 +171,7 @@ func (p *port) differsFromActiveNode(v *view.Service) bool {
 
 // results returns the ports' results for [cluster.Readiness.Ports]: one entry for each port, or a single entry if all ports have the same
 // result.
-func (s *Service) results(in Input) []cluster.PortTest {
+func (s *Assessor) results(in Input) []cluster.PortTest {
 	if in.blocksEveryPort() {
 		return []cluster.PortTest{{Finding: in.HostFault, Blocked: true}}
 	}
@@ -193,7 +193,7 @@ func (s *Service) results(in Input) []cluster.PortTest {
 	return all
 }
 
-func (s *Service) publish(clock *timing.Clock, in Input) {
+func (s *Assessor) publish(clock *timing.Clock, in Input) {
 	results := s.results(in)
 	if results == nil {
 		s.published = nil
@@ -209,7 +209,7 @@ func (s *Service) publish(clock *timing.Clock, in Input) {
 }
 
 // Published returns the ports' results for gossip, or nil if there is nothing to test. The value is never modified.
-func (s *Service) Published() *cluster.Readiness { return s.published }
+func (s *Assessor) Published() *cluster.Readiness { return s.published }
 
 // Repairs counts how often this host's firewall has been repaired after it had caused a step-down.
-func (s *Service) Repairs() int { return s.stepDown.repairs }
+func (s *Assessor) Repairs() int { return s.stepDown.repairs }

@@ -25,7 +25,7 @@ func servicePort(number uint16) cluster.ServicePort {
 
 // fixture is the standby self, which tests port 80.
 type fixture struct {
-	Service
+	Assessor
 
 	v *view.Service
 }

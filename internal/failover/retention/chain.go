@@ -10,7 +10,7 @@ import (
 
 // updateChain updates the service's chain: the peers that may have connections of the service. This node forwards a packet to those peers
 // if the packet belongs to a connection that this host does not have.
-func (s *Service) updateChain(paused func(*cluster.NodeView) bool) {
+func (s *Retainer) updateChain(paused func(*cluster.NodeView) bool) {
 	f := s.host
 	if !f.synced && s.view.Node.Cluster.Certainty == cluster.Settling {
 		return
@@ -41,7 +41,7 @@ func (s *Service) updateChain(paused func(*cluster.NodeView) bool) {
 // isChainMember reports whether a peer may have connections of the service, according to the last role that it published. A peer whose
 // daemon is down stays in the chain for at most `keep_connections_for`. That peer's host goes on serving, and the forwarder bypasses a host
 // that stops answering.
-func (s *Service) isChainMember(peer *cluster.NodeView) bool {
+func (s *Retainer) isChainMember(peer *cluster.NodeView) bool {
 	role := peer.Service(s.view.Name).Forwarding.Role
 	member := role.IsMember()
 	if peer.State == nil || role == cluster.ChainStarting {
@@ -57,7 +57,7 @@ func (s *Service) isChainMember(peer *cluster.NodeView) bool {
 // isAtRest reports whether no move is under way, and no connection depends on this node's tunnel. That holds for an active node if no peer
 // may have connections. It holds for a standby if all the peers that may have connections are alive and active. Several active nodes
 // forward to each other whenever a router changes its choice among them, so they are never at rest.
-func (s *Service) isAtRest(plan *services.Decision) bool {
+func (s *Retainer) isAtRest(plan *services.Decision) bool {
 	if plan.Verdict == services.Announce {
 		return s.role == cluster.ChainActive && len(s.chain) == 0
 	}
@@ -68,7 +68,7 @@ func (s *Service) isAtRest(plan *services.Decision) bool {
 }
 
 // isForwardedTo reports whether a live peer's forwarding rules send packets of the service to this node.
-func (s *Service) isForwardedTo() bool {
+func (s *Retainer) isForwardedTo() bool {
 	for peer := range s.view.Node.LivePeers {
 		if slices.Contains(peer.Service(s.view.Name).Forwarding.To, s.view.Node.Self()) {
 			return true
@@ -79,7 +79,7 @@ func (s *Service) isForwardedTo() bool {
 
 // followsStoppedNode reports whether this node is the next hop for the packets that a peer forwards although that peer's daemon is down.
 // The peer cannot change its forwarding rules, so its packets can reach the later nodes of the chain only through this node's tunnel.
-func (s *Service) followsStoppedNode() bool {
+func (s *Retainer) followsStoppedNode() bool {
 	for peer := range s.view.Node.Peers {
 		forwards := slices.Contains(s.chain, peer.Name) && slices.Contains(s.host.observed.Answering, peer.Name)
 		if peer.Liveness == cluster.Alive || !forwards {
@@ -95,7 +95,7 @@ func (s *Service) followsStoppedNode() bool {
 
 // awaitsChain reports whether this node's first route should wait until this node and the active nodes forward to each other. The route
 // waits only while a healthy node serves the clients, so a failover is never delayed.
-func (s *Service) awaitsChain(in Input) bool {
+func (s *Retainer) awaitsChain(in Input) bool {
 	first := in.Plan.Verdict == services.Announce && !in.Announced && !in.HasRoute
 	s.view.TrackSince(&s.electedAt, first)
 	if !first {

@@ -116,9 +116,9 @@ func TestConfigure(t *testing.T) {
 	}
 	expect(t, "before the peers are known", effects(), nil)
 	f.changes()
-	before := f.Service
+	before := f.Retainer
 	expect(t, "a reload installs the chains again", effects(), Chains{"atm": nil})
-	expect(t, "and keeps the service", f.Service == before, true)
+	expect(t, "and keeps the service", f.Retainer == before, true)
 	f.v.Model.Conf.KeepConnections = false
 	expect(t, "switched off", effects(), Chains{})
 	expect(t, "still off", effects(), nil)

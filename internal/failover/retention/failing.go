@@ -47,14 +47,14 @@ type Skips map[netip.Prefix]map[uint16][]string
 
 // WatchesClients reports whether this node keeps connections after it has withdrawn its route. Package clientwatch must then show whether
 // those connections work.
-func (s *Service) WatchesClients() bool {
+func (s *Retainer) WatchesClients() bool {
 	return s != nil && s.role == cluster.ChainRetaining && s.mayHaveConnections()
 }
 
 // ObserveClients takes a report of package clientwatch, and reports whether the failing ports may have changed. The reports from the time
 // before a withdrawal count too, so that after a failover from a node that dropped its clients' packets, each client's first packet gets a
 // reset.
-func (s *Service) ObserveClients(vip netip.Prefix, report clientwatch.Report, now time.Time) (changed bool) {
+func (s *Retainer) ObserveClients(vip netip.Prefix, report clientwatch.Report, now time.Time) (changed bool) {
 	if s == nil {
 		return false
 	}
@@ -86,7 +86,7 @@ func (s *Service) ObserveClients(vip netip.Prefix, report clientwatch.Report, no
 // nextHealth adds a report to what is known of a port. The port fails if none of its connections works, and either this host leaves their
 // data unanswered or their replies are lost. Failed new connections and an absence of packets are not signs of failure, because the
 // established connections may still work through the tunnel.
-func (s *Service) nextHealth(health portHealth, counts *clientwatch.PortReport, now time.Time) portHealth {
+func (s *Retainer) nextHealth(health portHealth, counts *clientwatch.PortReport, now time.Time) portHealth {
 	if counts.Stalled == 0 {
 		health.stalledSince = time.Time{}
 	} else {
@@ -121,7 +121,7 @@ func (h portHealth) isFailing(now time.Time) bool { return now.Sub(h.failedAt) <
 
 // updateFailing selects the failing ports to publish. An elected node publishes none, because its clients' packets come from the routers,
 // and not through a peer.
-func (s *Service) updateFailing(plan *services.Decision) {
+func (s *Retainer) updateFailing(plan *services.Decision) {
 	elected := plan.Verdict == services.Announce
 	if elected && !s.elected {
 		// The recorded failures concerned connections from before this election. An active node does not watch its clients while the probes pass,
@@ -147,7 +147,7 @@ func (s *Service) updateFailing(plan *services.Decision) {
 	s.failing = failing
 }
 
-func (s *Service) recordFailing(key cluster.FailingPort) {
+func (s *Retainer) recordFailing(key cluster.FailingPort) {
 	ports := "the ports that are not listed"
 	if key.Port != 0 {
 		ports = fmt.Sprint("port ", key.Port)
@@ -160,7 +160,7 @@ func (s *Service) recordFailing(key cluster.FailingPort) {
 
 // updateSkips collects the ports that the peers in the chain report as failing, so that this node stops forwarding those ports to those
 // peers. It ignores a peer whose daemon is down, because that peer could not retract its report.
-func (s *Service) updateSkips() {
+func (s *Retainer) updateSkips() {
 	skips := Skips{}
 	conf := s.view.Model.Conf
 	for _, name := range s.chain {

@@ -33,7 +33,7 @@ type Forwarding struct {
 	chains   Chains
 	// For each service, the peers in its chain that are silent, but may be paused and not dead. Their connections must not be reset yet.
 	awaited  Chains
-	services map[string]*Service
+	services map[string]*Retainer
 	// synced is set once the peers' states are known. Until then, the forwarding rules that the daemon's previous run installed stay
 	// unchanged.
 	synced  bool
@@ -50,14 +50,14 @@ func (f *Forwarding) Configure(all iter.Seq[*view.Service]) {
 	oldServices := f.services
 	f.chains = Chains{}
 	f.awaited = Chains{}
-	f.services = map[string]*Service{}
+	f.services = map[string]*Retainer{}
 	for v := range all {
 		if !v.Model.Conf.KeepConnections || !v.Node.Clustered() {
 			continue
 		}
 		s := oldServices[v.Name]
 		if s == nil {
-			s = &Service{
+			s = &Retainer{
 				view: v, host: f, role: cluster.ChainStarting, since: v.Node.Now,
 				peerRetainsSince: map[string]time.Time{}, ports: map[cluster.FailingPort]portHealth{},
 			}
@@ -75,7 +75,7 @@ func (f *Forwarding) Configure(all iter.Seq[*view.Service]) {
 }
 
 // Service returns the state of a service, or nil unless it keeps connections.
-func (f *Forwarding) Service(name string) *Service { return f.services[name] }
+func (f *Forwarding) Service(name string) *Retainer { return f.services[name] }
 
 // Observe takes the forwarder's state, and returns the services that it affects.
 func (f *Forwarding) Observe(o Observation, now time.Time) (affected []string) {

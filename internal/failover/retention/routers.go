@@ -31,7 +31,7 @@ type lanTrouble struct {
 }
 
 // ObserveLAN takes the evidence on whether the LAN's routers fail now. It must be called in each evaluation, before Adjust.
-func (s *Service) ObserveLAN(isInTrouble func() bool) {
+func (s *Retainer) ObserveLAN(isInTrouble func() bool) {
 	lasts := s.role.IsMember() && isInTrouble()
 	if s.lan.lasts && !lasts {
 		s.lan.endedAt = s.view.Now
@@ -42,7 +42,7 @@ func (s *Service) ObserveLAN(isInTrouble func() bool) {
 // isExcusedByRouters reports whether the failure of a port is attributed to the LAN's routers, and not to this host. A failure from before
 // the routers' recovery never counts afterwards. A failure that began while this node was active is not attributed to the routers, because
 // that failure has moved the service.
-func (s *Service) isExcusedByRouters(health portHealth) bool {
+func (s *Retainer) isExcusedByRouters(health portHealth) bool {
 	switch {
 	case health.failedWhileActive:
 		return false
@@ -56,7 +56,7 @@ func (s *Service) isExcusedByRouters(health portHealth) bool {
 // waitForRouters returns how long a port's failure is attributed to the failing routers, before the port's connections are reset. If
 // another site serves, a client that reconnects is served at once, so the limit is short: twice loss_time, as for a stalled router. If the
 // active node is in this site, a reset would not help, because the new connection would need the same routers.
-func (s *Service) waitForRouters() time.Duration {
+func (s *Retainer) waitForRouters() time.Duration {
 	announcers := s.view.Announcers()
 	isLocal := func(peer *cluster.NodeView) bool { return !s.view.Node.IsRemote(peer.Name) }
 	if len(announcers) == 0 || slices.ContainsFunc(announcers, isLocal) {

@@ -31,9 +31,9 @@ import (
 type Controller struct {
 	view         *view.Service
 	last         *last.Result
-	export       *export.Service
-	evidence     *evidence.Service
-	fitness      *fitness.Service
+	export       *export.Verifier
+	evidence     *evidence.Analyser
+	fitness      *fitness.Rater
 	contact      *contact.Tracker
 	proxy        *proxy.Monitor
 	serving      *serving.Judge
@@ -102,7 +102,7 @@ func (s *Controller) Plan(in Election) *services.Decision {
 type Surroundings struct {
 	Views     map[string]services.View // the election's inputs
 	Exports   *export.Table
-	Retention *retention.Service // nil without `keep_connections`
+	Retention *retention.Retainer // nil without `keep_connections`
 	InDrill   bool
 }
 

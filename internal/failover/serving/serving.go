@@ -23,10 +23,10 @@ import (
 type Judge struct {
 	view         *view.Service
 	last         *last.Result
-	health       *health.Service
-	export       *export.Service
-	evidence     *evidence.Service
-	fitness      *fitness.Service
+	health       *health.Evaluator
+	export       *export.Verifier
+	evidence     *evidence.Analyser
+	fitness      *fitness.Rater
 	contact      *contact.Tracker
 	proxy        *proxy.Monitor
 	otherProgram *otherprogram.Detector
@@ -36,7 +36,7 @@ type Judge struct {
 	search     searchState
 	gossipLoss gossipLoss
 	spotChecks spotChecks
-	readiness  readiness.Service
+	readiness  readiness.Assessor
 	blocked    bool // This standby comes last in the election, because standby probes show that it would not accept clients.
 }
 
@@ -44,10 +44,10 @@ type Judge struct {
 type Stages struct {
 	View         *view.Service
 	Last         *last.Result
-	Health       *health.Service
-	Export       *export.Service
-	Evidence     *evidence.Service
-	Fitness      *fitness.Service
+	Health       *health.Evaluator
+	Export       *export.Verifier
+	Evidence     *evidence.Analyser
+	Fitness      *fitness.Rater
 	Contact      *contact.Tracker
 	Proxy        *proxy.Monitor
 	OtherProgram *otherprogram.Detector

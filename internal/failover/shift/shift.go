@@ -21,8 +21,8 @@ const (
 	rampSteps = services.AllTraffic/rampStep - 1
 )
 
-// Service is this node's part in the shift of one service.
-type Service struct {
+// Stepper plays this node's part in the shift of one service.
+type Stepper struct {
 	UnsharedSince time.Time // since when the routers have not divided the traffic by the requested percentages
 
 	progress  services.ShiftProgress // the step that this node has reached; zero unless the traffic shifts to this node
@@ -32,7 +32,7 @@ type Service struct {
 
 // Progress returns the step of a shift that this node has reached, as input to the election. If `failback.ramp` is set and the service may
 // fail back to this standby (mayReturn), the result is the first step of that fail-back, 10 %.
-func (s *Service) Progress(v *view.Service, mayReturn bool) services.ShiftProgress {
+func (s *Stepper) Progress(v *view.Service, mayReturn bool) services.ShiftProgress {
 	if mayReturn && v.Model.Conf.Failback.Ramp > 0 && s.progress.Clock == 0 {
 		return services.ShiftProgress{Percent: rampStep}
 	}
@@ -56,7 +56,7 @@ type Output struct {
 
 // Advance runs after each election. On the node to which the traffic shifts, it times the current step, and lets path probes verify that
 // this node gets its share of the traffic.
-func (s *Service) Advance(v *view.Service, in Input) Output {
+func (s *Stepper) Advance(v *view.Service, in Input) Output {
 	out := Output{Current: in.Decision.Shift}
 	if current := out.Current; current != nil && current.Ended != "" {
 		out.Current = nil
@@ -99,7 +99,7 @@ func mayCancel(node *view.Node, in Input) bool {
 }
 
 // timeStep moves on to the next share when the current step has been in effect for its time.
-func (s *Service) timeStep(v *view.Service, current *services.TrafficShift, inEffect bool) {
+func (s *Stepper) timeStep(v *view.Service, current *services.TrafficShift, inEffect bool) {
 	schedule := current.Override.Schedule
 	if current.Ramp {
 		schedule = services.Schedule{Percent: services.AllTraffic, Step: rampStep, Every: v.Model.Conf.Failback.Ramp / rampSteps}
@@ -128,7 +128,7 @@ func recordStep(v *view.Service, old, current *services.TrafficShift) {
 
 // sample asks the path probes to measure a share on the first VIP, or to stop measuring if percent is 0. It returns the
 // new setting for every VIP, or nil if nothing changes.
-func (s *Service) sample(vips []netip.Prefix, percent int) map[netip.Prefix]int {
+func (s *Stepper) sample(vips []netip.Prefix, percent int) map[netip.Prefix]int {
 	if percent == s.sampled {
 		return nil
 	}
@@ -145,7 +145,7 @@ func (s *Service) sample(vips []netip.Prefix, percent int) map[netip.Prefix]int 
 }
 
 // ApplySample takes a measurement of this node's share, and reports whether the measurement is usable.
-func (s *Service) ApplySample(self string, sample pathprobe.Sample) bool {
+func (s *Stepper) ApplySample(self string, sample pathprobe.Sample) bool {
 	// Probes that a firewall drops, or that a node does not answer, would distort the shares.
 	if sample.Expected != s.sampled || sample.Answered < pathprobe.SampleSize*9/10 {
 		return false

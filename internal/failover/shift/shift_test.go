@@ -43,7 +43,7 @@ func TestWhoMayCancelAShift(t *testing.T) {
 	} {
 		v := newView()
 		v.Node.Cluster.Certainty = tt.certainty
-		out := new(Service).Advance(v, Input{
+		out := new(Stepper).Advance(v, Input{
 			Previous: &services.Decision{Shift: &services.TrafficShift{From: tt.from, To: tt.to}},
 			Decision: &services.Decision{Verdict: tt.verdict, Shift: &services.TrafficShift{To: tt.to, Ended: "failed"}},
 		})
@@ -55,7 +55,7 @@ func TestWhoMayCancelAShift(t *testing.T) {
 
 func TestIgnoredWeightsAreReportedUntilTheSamplingEnds(t *testing.T) {
 	v := newView()
-	s := new(Service)
+	s := new(Stepper)
 	plan := &services.Decision{Share: 30, Shift: &services.TrafficShift{From: "a", To: "self", Percent: 30, Goal: 30}}
 	in := Input{Decision: plan, Previous: plan, Announcing: true, Exported: true, PathProbes: true}
 	if s.Advance(v, in); !v.TakeRecheck() || !s.UnsharedSince.IsZero() {

@@ -37,7 +37,7 @@ func TestStandbyOffersTheFirstStepOfARamp(t *testing.T) {
 		"an operator shifts it": {mayReturn: true, ramp: time.Minute, progress: shifted, want: shifted},
 	} {
 		v := newView()
-		s := Service{progress: tt.progress}
+		s := Stepper{progress: tt.progress}
 		v.Model.Conf.Failback.Ramp = tt.ramp
 		if got := s.Progress(v, tt.mayReturn); got != tt.want {
 			t.Errorf("%s: %+v, want %+v", name, got, tt.want)
@@ -60,7 +60,7 @@ func TestStepIsTimedOnlyWhileItIsInEffect(t *testing.T) {
 		"cleared":        {func(in *Input) { in.Decision.Shift = nil }, services.ShiftProgress{}},
 	} {
 		v := newView()
-		s := new(Service)
+		s := new(Stepper)
 		in := asTarget()
 		s.Advance(v, in)
 		if v.TakeRecheck(); v.Deadline().Sub(v.Now) != time.Minute {
@@ -76,7 +76,7 @@ func TestStepIsTimedOnlyWhileItIsInEffect(t *testing.T) {
 
 func TestRampTakesNineEqualSteps(t *testing.T) {
 	v := newView()
-	s := new(Service)
+	s := new(Stepper)
 	in := asTarget()
 	v.Model.Conf.Failback.Ramp = 90 * time.Second
 	in.Decision.Shift = &services.TrafficShift{From: "a", To: "self", Percent: 10, Goal: 100, Ramp: true}
@@ -109,7 +109,7 @@ func TestTargetJournalsEachStepOnce(t *testing.T) {
 		v.Name = "atm"
 		v.Node.Now = v.Now
 		in.Previous.Shift = tt.previous
-		new(Service).Advance(v, in)
+		new(Stepper).Advance(v, in)
 		if diff := cmp.Diff(tt.want, v.Node.Journal); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", name, diff)
 		}
@@ -122,7 +122,7 @@ func TestChangedShareAsksForAnotherElection(t *testing.T) {
 		in := asTarget()
 		in.Decision.Shift.To = "b"
 		in.Decision.Share = share
-		out := new(Service).Advance(v, in)
+		out := new(Stepper).Advance(v, in)
 		if got := v.TakeRecheck(); got != want || out.Current != in.Decision.Shift || out.Cancel != nil {
 			t.Errorf("from 30%% to %d%%: recheck %t, %+v", share, got, out)
 		}
@@ -142,7 +142,7 @@ func TestSplitIsSampledOnTheFirstVIP(t *testing.T) {
 		"no split":       {func(in *Input) { in.Decision.Shift.Percent = 100 }, map[netip.Prefix]int{first: 0, second: 0}},
 	} {
 		v := newView()
-		s := new(Service)
+		s := new(Stepper)
 		in := asTarget()
 		v.Model.Conf.VIPs = []netip.Prefix{first, second}
 		s.Advance(v, in)
@@ -156,7 +156,7 @@ func TestSplitIsSampledOnTheFirstVIP(t *testing.T) {
 func TestSampleCountsOnlyIfCurrentAndNearlyComplete(t *testing.T) {
 	const deviates = "the routers of self send it 50% of the path probes instead of 30%"
 	v := newView()
-	s := new(Service)
+	s := new(Stepper)
 	s.Advance(v, asTarget())
 	for _, tt := range []struct {
 		sample   pathprobe.Sample
@@ -179,7 +179,7 @@ func TestSourceOfAnEarlierShiftCancelsNoLaterOne(t *testing.T) {
 	in.Previous.Shift.From = "self"
 	in.Previous.Shift.To = "b"
 	in.Decision.Shift = &services.TrafficShift{To: "b", Ended: "failed", Override: services.Intent{Kind: services.Shift, Clock: 8}}
-	if out := new(Service).Advance(newView(), in); out.Cancel != nil || out.Current != nil {
+	if out := new(Stepper).Advance(newView(), in); out.Cancel != nil || out.Current != nil {
 		t.Errorf("%+v", out)
 	}
 }

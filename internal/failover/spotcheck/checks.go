@@ -6,8 +6,8 @@
 // # Terms
 //
 //   - A gap is a port of a VIP that this node announces, and at which no other node's service probe connects, or whose server is full.
-//   - An attempt is a client's TCP handshake or UDP request.
-//   - An unwanted sender ("stranger" in identifiers) is one whose attempts fail while the service works, such as a scanner
+//   - A handshake is a client's TCP handshake. A UDP request counts as one too.
+//   - An unwanted sender ("stranger" in identifiers) is one whose handshakes fail while the service works, such as a scanner
 //     outside an allow list.
 //
 // # An ordinary run

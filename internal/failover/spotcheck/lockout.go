@@ -86,7 +86,7 @@ func (p *port) lockout(now time.Time) cluster.SpotCheck {
 	if p.lacksListener && check.Verdict != cluster.ClientsFailing { // Too few clients have come for the ordinary result to be ClientsFailing.
 		check.Verdict = cluster.ClientsFailing
 		check.Symptom = cluster.SymptomNoListener
-		check.Attempts = cmp.Or(p.dropped.attempts, 1)
+		check.Attempts = cmp.Or(p.dropped.handshakes, 1)
 		check.Seconds = now.Sub(p.closedSince).Round(time.Second).Seconds()
 	}
 	return check

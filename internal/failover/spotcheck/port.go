@@ -16,7 +16,7 @@ const (
 	failureLife = time.Minute
 	// firstLook is how long a node must have watched a port before the absence of packets means anything.
 	firstLook = time.Second
-	// failureLag is the longest time between the report of a busy port's last success and the report of its first failure. An attempt needs
+	// failureLag is the longest time between the report of a busy port's last success and the report of its first failure. A handshake needs
 	// a moment to fail, so the failure comes one or two reports later.
 	failureLag = 2*clientwatch.LookInterval + clientwatch.LookInterval/2
 
@@ -36,16 +36,16 @@ type port struct {
 	isLookedAt   bool
 	watchedSince time.Time // When the first report came.
 
-	// These fields record the clients that were served. An attempt is a client's TCP handshake or UDP request.
-	completed  series    // the latest steady series of completed attempts
-	unmixed    series    // the attempts that have completed since the last failure
+	// These fields record the clients that were served. A UDP request counts as a handshake.
+	completed  series    // the latest steady series of completed handshakes
+	unmixed    series    // the handshakes that have completed since the last failure
 	workedAt   time.Time // When an established connection last carried data.
 	pacedAt    time.Time // When usualPause was last renewed.
 	usualPause time.Duration
-	rhythm     rhythm // the pace of the completed attempts
+	rhythm     rhythm // the pace of the completed handshakes
 
 	// These fields record the clients that failed.
-	dropped    failures // The host has refused or ignored these attempts.
+	dropped    failures // The host has refused or ignored these handshakes.
 	unfinished failures // The host has answered these SYNs, and no acknowledgement has followed.
 	stalls     series   // reports in which connections got no answer, and none worked
 	symptom    cluster.ClientSymptom
@@ -55,7 +55,7 @@ type port struct {
 	fullAt         time.Time // When the accept queue was last full.
 	closedSince    time.Time // Since when the port has lacked a listener.
 	hasConnections bool
-	vipIsUnused    bool // No port of the VIP had a connection when an attempt last failed here.
+	vipIsUnused    bool // No port of the VIP had a connection when a handshake last failed here.
 	lacksListener  bool
 
 	check    cluster.SpotCheck // the result, as it is published
@@ -89,7 +89,7 @@ func (p *port) record(r *clientwatch.Report, counts *clientwatch.PortReport, now
 		p.fullAt = now
 	}
 	if p.lacksListener && counts.Listener == clientwatch.Listens {
-		p.forgetFailedAttempts()
+		p.forgetFailedHandshakes()
 	}
 	if !p.lacksListener {
 		p.closedSince = now
@@ -108,9 +108,9 @@ func (p *port) record(r *clientwatch.Report, counts *clientwatch.PortReport, now
 	p.recordSuccesses(counts, now)
 }
 
-// forgetFailedAttempts clears the port's failures when a listener returns. It does not wait for a client to succeed, because the next
+// forgetFailedHandshakes clears the port's failures when a listener returns. It does not wait for a client to succeed, because the next
 // client may be minutes away.
-func (p *port) forgetFailedAttempts() {
+func (p *port) forgetFailedHandshakes() {
 	p.dropped = failures{}
 	p.unfinished = failures{}
 	p.isProven = false
@@ -209,12 +209,12 @@ func (p *port) renew(clock *timing.Clock, l *loss) {
 	p.check = check
 }
 
-// count fills in how many attempts have failed, and since when.
+// count fills in how many handshakes have failed, and since when.
 func (p *port) count(check *cluster.SpotCheck, l *loss, now time.Time) {
 	since := now
 	switch {
 	case check.IsOutage():
-		check.Attempts = p.dropped.attempts + p.unfinished.attempts
+		check.Attempts = p.dropped.handshakes + p.unfinished.handshakes
 		for _, first := range []time.Time{p.dropped.run.first, p.unfinished.run.first, p.stalls.first} {
 			since = timing.Earliest(since, first)
 		}
@@ -252,9 +252,9 @@ func (p *port) judge(clock *timing.Clock, l *loss) cluster.ClientVerdict {
 
 // hasFailed reports whether clients come and none is served. The result remains until a client is served, or until clients stop coming.
 //
-// Failed attempts may come from an unwanted sender, such as a scanner, so they do not count in two cases. First, a new connection has
+// Failed handshakes may come from an unwanted sender, such as a scanner, so they do not count in two cases. First, a new connection has
 // completed although the port's probes are lost. Second, the port has established connections and has lost no probes. In both cases the
-// failures do count if a steady stream of successes has turned into a stream of failures. If the host answers the SYNs, the attempts may be
+// failures do count if a steady stream of successes has turned into a stream of failures. If the host answers the SYNs, the handshakes may be
 // a SYN flood, so they count only if a client has retransmitted. A port that the service is not known to use never counts as failing,
 // because it may be closed on purpose.
 func (p *port) hasFailed(clock *timing.Clock, l *loss) bool {
@@ -270,15 +270,15 @@ func (p *port) hasFailed(clock *timing.Clock, l *loss) bool {
 	}
 	now := clock.Now
 	connectionsFail := p.stalls.span() >= minFailureSpan && now.Sub(p.stalls.last) <= failurePause
-	attemptsFail := p.dropped.isLasting(now) || (p.unfinished.isLasting(now) && p.unfinished.repeated)
+	handshakesFail := p.dropped.isLasting(now) || (p.unfinished.isLasting(now) && p.unfinished.repeated)
 	mayBeStrangers := p.hasConnections && !p.gap.HasFailed
 	if p.gap.ProbesLost && !p.gap.Port.UDP {
-		// While probes are lost, package clients evaluates the attempts that the host drops. If it has no result yet, it may be waiting for the
-		// first clients of a new active node, so those attempts do not count here either.
+		// While probes are lost, package clients evaluates the handshakes that the host drops. If it has no result yet, it may be waiting for the
+		// first clients of a new active node, so those handshakes do not count here either.
 		awaitsClients := p.gap.Watched == cluster.ClientsUnknown && p.dropped.run.count > 0
 		mayBeStrangers = l.hasConnected() || awaitsClients
 	}
-	suspect := connectionsFail || (attemptsFail && !mayBeStrangers) || p.failsBesideConnections(now)
+	suspect := connectionsFail || (handshakesFail && !mayBeStrangers) || p.failsBesideConnections(now)
 	return suspect && clock.Elapsed(timing.Latest(p.watchedSince, p.completed.last), clientPause)
 }
 
@@ -308,7 +308,7 @@ func (p *port) followsStream(f *failures) bool {
 	return p.completed.isStream() && f.fresh.count >= minStream && f.fresh.first.Sub(p.completed.last) <= streamPause
 }
 
-// wasFull reports whether the accept queue has been full while the attempts failed.
+// wasFull reports whether the accept queue has been full while the handshakes failed.
 func (p *port) wasFull() bool {
 	lastFailure := timing.Latest(p.dropped.run.last, p.unfinished.run.last)
 	return !p.fullAt.IsZero() && lastFailure.Sub(p.fullAt) < clientPause
@@ -316,7 +316,7 @@ func (p *port) wasFull() bool {
 
 // success returns ClientsServed if a client was served recently, and "" if none was.
 //
-// Older connections do not show that a new client can connect. If they are all that has worked, and lost probes or dropped attempts
+// Older connections do not show that a new client can connect. If they are all that has worked, and lost probes or dropped handshakes
 // suggest that new clients fail, the result is unknown.
 func (p *port) success(clock *timing.Clock) cluster.ClientVerdict {
 	last := timing.Latest(p.completed.last, p.workedAt)

@@ -13,7 +13,7 @@ const (
 	// maxWeight is the highest number of failures that one report counts for, so that a scanner's burst does not look like many clients.
 	maxWeight = 4
 
-	// streamPause is the longest pause within a steady stream of attempts, and minStream is the least number of them.
+	// streamPause is the longest pause within a steady stream of handshakes, and minStream is the least number of them.
 	streamPause = 7 * time.Second
 	minStream   = 3
 	// streamSpan is how long a stream must have lasted, so that one client's burst does not count as a stream.
@@ -74,12 +74,12 @@ func (r *rhythm) isBrokenBy(began, now time.Time) bool {
 	return r.pause > 0 && began.Before(overdueAt) && !now.Before(overdueAt)
 }
 
-// failures records the clients' attempts that fail in the same way, for example because this host drops them.
+// failures records the clients' handshakes that fail in the same way, for example because this host drops them.
 type failures struct {
-	run      series // the attempts that have failed since the last success; one report adds at most maxWeight
-	attempts int    // the number of attempts that have failed since the last success, without the limit maxWeight
-	fresh    series // the latest steady stream of those failed attempts, without the retransmissions
-	repeated bool   // Some client whose attempt failed has retransmitted. A flood and a scanner do not retransmit.
+	run        series // the handshakes that have failed since the last success; one report adds at most maxWeight
+	handshakes int    // the number of handshakes that have failed since the last success, without the limit maxWeight
+	fresh      series // the latest steady stream of those failed handshakes, without the retransmissions
+	repeated   bool   // Some client whose handshake failed has retransmitted. A flood and a scanner do not retransmit.
 
 	// between has the earlier failures that were followed by a success. If failures keep occurring between successes, they come from unwanted
 	// senders, such as scanners.
@@ -93,9 +93,9 @@ func (f *failures) add(count, repeated int, now time.Time) {
 	}
 	if now.Sub(f.run.last) > failurePause {
 		f.repeated = false
-		f.attempts = 0
+		f.handshakes = 0
 	}
-	f.attempts += count
+	f.handshakes += count
 	f.run.add(min(count, maxWeight), now, failurePause)
 	f.fresh.add(count-repeated, now, streamPause)
 	f.repeated = f.repeated || repeated > 0
@@ -113,7 +113,7 @@ func (f *failures) end(now time.Time, stream *series) {
 	*f = failures{between: f.between}
 }
 
-// isLasting reports whether attempts have been failing for some seconds, and at more than twice the rate of any known unwanted senders,
+// isLasting reports whether handshakes have been failing for some seconds, and at more than twice the rate of any known unwanted senders,
 // such as scanners.
 func (f *failures) isLasting(now time.Time) bool {
 	if f.run.count < minFailures || f.run.span() < minFailureSpan || now.Sub(f.run.last) > failurePause {

@@ -20,14 +20,14 @@ import (
 // Record has the places that one service has tried.
 type Record struct {
 	view  *view.Service
-	facts *observed.Service
+	facts *observed.Facts
 
 	places    []place
 	checkedAt time.Time // the last call of forgetOldPlaces
 }
 
 // NewRecord returns an empty record.
-func NewRecord(v *view.Service, facts *observed.Service) *Record {
+func NewRecord(v *view.Service, facts *observed.Facts) *Record {
 	return &Record{view: v, facts: facts}
 }
 
@@ -89,9 +89,9 @@ func (s *Record) forgetOldPlaces() {
 
 // MayMoveFor decides whether an indirect sign of a fault may move the service away from some announcers.
 //
-// Such a move is an attempt. It needs a successor that is fit, and that is not known to have such a sign itself. A blocked standby counts,
-// because its standby probes may be wrong. The first attempt goes to any other node. If the sign appears at a second node of that site, the
-// next attempt goes to another site. If it appears there too, or there is no other site, the service stays until forgetOldPlaces has
+// Such a move needs a successor that is fit, and that is not known to have such a sign itself. A blocked standby counts,
+// because its standby probes may be wrong. The first move goes to any other node. If the sign appears at a second node of that site, the
+// next move goes to another site. If it appears there too, or there is no other site, the service stays until forgetOldPlaces has
 // forgotten those places.
 //
 // Without this rule, a load that fills each conntrack table in turn would take the service from node to node for ever, or a fault of one
@@ -109,7 +109,7 @@ func (s *Record) MayMoveFor(sign control.Sign, from []string, successors []Succe
 	isAnotherSite := func(site string) bool {
 		return !slices.ContainsFunc(from, func(node string) bool { return s.view.Node.SiteOf(node) == site })
 	}
-	// With `scope: site`, the service has not come from that other site, so this site's nodes still get their attempts.
+	// With `scope: site`, the service has not come from that other site, so this site's nodes still get their turns.
 	if s.view.Model.Conf.Scope != "site" && slices.ContainsFunc(triedSites, isAnotherSite) {
 		return false
 	}
@@ -118,7 +118,7 @@ func (s *Record) MayMoveFor(sign control.Sign, from []string, successors []Succe
 	})
 }
 
-// HasRunOutOfPlaces reports whether a sign has followed the service to this node, and allows no further attempt.
+// HasRunOutOfPlaces reports whether a sign has followed the service to this node, and allows no further move.
 func (s *Record) HasRunOutOfPlaces(sign control.Sign) bool {
 	hasFollowed := slices.ContainsFunc(s.places, func(a place) bool { return a.sign == sign && a.node != s.view.Node.Self() })
 	return hasFollowed && !s.MayMoveFor(sign, []string{s.view.Node.Self()}, s.SuccessorsOf(s.view.Node.Self()))

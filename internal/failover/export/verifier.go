@@ -17,8 +17,8 @@ import (
 //
 // Capability: export.
 
-// Service tracks whether this node gets the routes of one service to its routers.
-type Service struct {
+// Verifier tracks whether this node gets the routes of one service to its routers.
+type Verifier struct {
 	Summary       status.Export
 	ExportedSince time.Time // zero unless this node announces, and all its routes are exported
 	// Refusal says why the routers have not used this node's route. It is kept for the alarm, even after another node has taken over and
@@ -50,17 +50,17 @@ type Service struct {
 	retryMoves bool      // another attempt would move clients, so the end of the back-off does not start one
 }
 
-// NewService returns a service without sessions or routes.
-func NewService(v *view.Service, table *Table) Service {
-	return Service{view: v, table: table, Timers: Timers{view: v}}
+// NewVerifier returns a service without sessions or routes.
+func NewVerifier(v *view.Service, table *Table) Verifier {
+	return Verifier{view: v, table: table, Timers: Timers{view: v}}
 }
 
 // AttributesChanged notes that an announced route is being updated.
-func (s *Service) AttributesChanged() { s.updatedAt = s.view.Node.Now }
+func (s *Verifier) AttributesChanged() { s.updatedAt = s.view.Node.Now }
 
 // Update summarises at which routers the routes are, as package announce has read back. The argument `announcing` says whether this node
 // announces them. The function ownRoute returns what the path probes and the peers show about the routes.
-func (s *Service) Update(announcing bool, ownRoute func(doubted bool) evidence.OwnRoute) {
+func (s *Verifier) Update(announcing bool, ownRoute func(doubted bool) evidence.OwnRoute) {
 	s.Doubted = slices.ContainsFunc(s.view.VIPs(), func(vip netip.Prefix) bool {
 		return slices.ContainsFunc(s.table.vips[vip].Routes[model.ViaBGP].Places, isDoubted)
 	})
@@ -88,7 +88,7 @@ func (s *Service) Update(announcing bool, ownRoute func(doubted bool) evidence.O
 // would also see no active peer, skip its hold-down, and take the clients back.
 //
 // Script: update-grace.
-func (s *Service) awaitsUpdate(current *status.Export) bool {
+func (s *Verifier) awaitsUpdate(current *status.Export) bool {
 	awaitsReadBack := s.Summary.All && !current.All && current.Refused == ""
 	if !awaitsReadBack || !s.hasSessions {
 		return false
@@ -108,7 +108,7 @@ func (s *Service) awaitsUpdate(current *status.Export) bool {
 // Without this rule, clients would have no route for the whole `handover_timeout` (10 s).
 //
 // Script: active-speaker-hangs.
-func (s *Service) hasVanished() bool {
+func (s *Verifier) hasVanished() bool {
 	wasExported := !s.ExportedSince.IsZero() || !s.vanishedAt.IsZero()
 	if !wasExported || !s.isMissing() {
 		return false
@@ -119,11 +119,11 @@ func (s *Service) hasVanished() bool {
 
 // Undelivered reports whether no router has received the routes. It is never true for a kernel route, which may be missing only because
 // the routing daemon prefers another node's route.
-func (s *Service) Undelivered() bool { return s.isMissing() && !s.view.Via(model.ViaKernel) }
+func (s *Verifier) Undelivered() bool { return s.isMissing() && !s.view.Via(model.ViaKernel) }
 
 // ContinuesLSAs reports whether the service has IPv4 VIPs in OSPF, and each of their LSAs has continued from the sequence number of its
 // withdrawn predecessor, so that no router rejects the LSA as old.
-func (s *Service) ContinuesLSAs() bool {
+func (s *Verifier) ContinuesLSAs() bool {
 	continued := false
 	for _, vip := range s.view.VIPs() {
 		for _, place := range s.table.vips[vip].Routes[model.ViaKernel].Places {
@@ -140,4 +140,4 @@ func (s *Service) ContinuesLSAs() bool {
 }
 
 // isMissing reports whether some route is in no router, and no route is on its way to a router, or has been received but seems unused.
-func (s *Service) isMissing() bool { return s.Summary.Places == 0 && !s.Summary.Sent && !s.Doubted }
+func (s *Verifier) isMissing() bool { return s.Summary.Places == 0 && !s.Summary.Sent && !s.Doubted }

@@ -21,14 +21,14 @@ import (
 
 // Facts is all that the account reads, besides what the nodes gossip about their probes, health and clients.
 type Facts struct {
-	Service *observed.Service
-	Network *observed.Network
+	Observed *observed.Facts
+	Network  *observed.Network
 
 	// UnhealthySince is when this node's health checks began to fail, or its proxy exited. It is zero if the node is healthy.
 	UnhealthySince time.Time
 	ProxyExited    bool
 	LacksServers   bool // This node's proxy has marked its last active server down.
-	DoubtsServers  bool // Its last active servers have begun to fail their checks, and have failed a client too.
+	ClientsFailToo bool // Its last active servers have begun to fail their checks, and have failed a client too.
 	Disconnected   bool // This node has no BGP session and no OSPF neighbour.
 	ServesClients  bool // This node's clients are served or quiet, although probes are lost.
 	ClientsConnect bool // As before, and new connections prove it.
@@ -37,40 +37,40 @@ type Facts struct {
 	OtherProgramServes bool      // keepalived still has the VIP, so no route is due.
 }
 
-// Service is the account of one service, with the state of its signs. The zero value has no downtime.
-type Service struct {
+// Accountant keeps the account of one service, with the state of its signs. The zero value has no downtime.
+type Accountant struct {
 	account account
 	budget  budget
 	shared  sharedOutages
 
-	failingSince   time.Time // since when clients are certain to fail; zero if they are not
-	updatedAt      time.Time
-	exitedAt       time.Time // since when clients have come to this node's exited proxy
-	lackedServers  bool
-	doubtedServers bool
-	loss           probeLoss
-	lastLossEnded  time.Time
-	linkFailedAt   time.Time // when this node's own link was last seen to fail
-	cutOffSince    time.Time // since when another site that has a route answers no probe
-	cutOffEndedAt  time.Time
+	failingSince     time.Time // since when clients are certain to fail; zero if they are not
+	updatedAt        time.Time
+	exitedAt         time.Time // since when clients have come to this node's exited proxy
+	lackedServers    bool
+	clientsFailedToo bool
+	loss             probeLoss
+	lastLossEnded    time.Time
+	linkFailedAt     time.Time // when this node's own link was last seen to fail
+	cutOffSince      time.Time // since when another site that has a route answers no probe
+	cutOffEndedAt    time.Time
 }
 
 // Update adds the present state to the account, and journals the outages that this node has seen itself.
-func (s *Service) Update(v *view.Service, in *Facts) {
+func (s *Accountant) Update(v *view.Service, in *Facts) {
 	limits := limitsFor(lossTime(v))
 	s.account.forgetBefore(v.Now.Add(-limits.window))
 	if !s.failingSince.IsZero() {
 		s.account.add(period{s.updatedAt, v.Now})
 	}
 	routes := surveyRoutes(v, in)
-	hasBegun := !in.Service.FirstExportAt.IsZero() && !in.OtherProgramServes
+	hasBegun := !in.Observed.FirstExportAt.IsZero() && !in.OtherProgramServes
 	isDue := hasBegun && !v.DrainedEverywhere() && (!routes.allAreUnhealthy || !isUnderMaintenance(v))
 	lacksRoute := isDue && routes.allAreUnhealthy
 	s.shared.collect(v, &s.account)
 	// The nodes' verdicts outlast a brief outage, whose end the probes have measured.
 	isOutdated := s.loss.since.IsZero() && v.Within(s.shared.endedAt, timing.VerdictLag)
 	isShown := isDue && routes.isDisturbed && !isOutdated && failsForClients(v)
-	isAnnouncer := !in.Service.AnnouncingSince.IsZero()
+	isAnnouncer := !in.Observed.AnnouncingSince.IsZero()
 	fails := lacksRoute || isShown || (isDue && routes.losesClients)
 	if fails && s.failingSince.IsZero() && isAnnouncer {
 		s.addUnnoticed(v, in)
@@ -90,22 +90,22 @@ func (s *Service) Update(v *view.Service, in *Facts) {
 }
 
 // addUnnoticed adds the beginning of this announcer's outage, which its health checks or its proxy's counters have found only now.
-func (s *Service) addUnnoticed(v *view.Service, in *Facts) {
+func (s *Accountant) addUnnoticed(v *view.Service, in *Facts) {
 	behindProxy, _ := v.Reported(v.Node.Self()).FailsBehindProxy()
 	if began := timing.Earliest(in.UnhealthySince, behindProxy); !began.IsZero() {
-		earliest := timing.Latest(in.Service.AnnouncingSince, v.Now.Add(-timing.DowntimeBudget))
+		earliest := timing.Latest(in.Observed.AnnouncingSince, v.Now.Add(-timing.DowntimeBudget))
 		s.account.add(period{timing.Latest(began, earliest), v.Now})
 	}
 }
 
 // Published returns what this node gossips.
-func (s *Service) Published() cluster.BriefOutage { return s.shared.own }
+func (s *Accountant) Published() cluster.BriefOutage { return s.shared.own }
 
 // LossBegan returns when the present loss of this node's probes began, or zero.
-func (s *Service) LossBegan() time.Time { return s.loss.since }
+func (s *Accountant) LossBegan() time.Time { return s.loss.since }
 
 // Status returns the account's results.
-func (s *Service) Status() status.Downtime {
+func (s *Accountant) Status() status.Downtime {
 	d := status.Downtime{OverBudgetSince: s.budget.overSince, SeriesBegan: s.budget.seriesBegan, Counted: s.account.total}
 	if !s.failingSince.IsZero() {
 		d.GrowsSince = s.updatedAt
@@ -122,7 +122,7 @@ type routes struct {
 
 func surveyRoutes(v *view.Service, in *Facts) (r routes) {
 	own := v.Reported(v.Node.Self())
-	isHealthy := in.UnhealthySince.IsZero() && !in.Service.AnnouncingSince.IsZero()
+	isHealthy := in.UnhealthySince.IsZero() && !in.Observed.AnnouncingSince.IsZero()
 	r.note(&own)
 	for peer := range v.Node.LivePeers {
 		state := peer.Service(v.Name)
@@ -156,7 +156,7 @@ func reachesOnlyLiveNodes(v *view.Service, in *Facts) bool {
 		peer := v.Node.Peer(node)
 		return peer != nil && peer.Liveness != cluster.Alive
 	}
-	return in.Service.AllPaths(func(p *observed.Path) bool {
+	return in.Observed.AllPaths(func(p *observed.Path) bool {
 		return len(p.Nodes) > 0 && !slices.ContainsFunc(p.Nodes, isUnheard)
 	})
 }
@@ -168,7 +168,7 @@ func failsForClients(v *view.Service) bool {
 }
 
 // trackExit adds the time for which clients had only this node's exited proxy. The health check may never go down for it.
-func (s *Service) trackExit(v *view.Service, isExited bool) {
+func (s *Accountant) trackExit(v *view.Service, isExited bool) {
 	if !isExited && !s.exitedAt.IsZero() {
 		s.addOwn(v, s.exitedAt, "the proxy on "+v.Node.Self()+" had exited")
 	}
@@ -177,8 +177,8 @@ func (s *Service) trackExit(v *view.Service, isExited bool) {
 
 // trackServers counts each loss of an announcer's last active server, because a proxy gives a server up only after it has failed for a
 // while. A server in a quick crash loop is never given up, so each time that it fails a check and a client counts towards the budget too.
-func (s *Service) trackServers(v *view.Service, in *Facts) {
-	announced := in.Service.AnnouncingSince
+func (s *Accountant) trackServers(v *view.Service, in *Facts) {
+	announced := in.Observed.AnnouncingSince
 	// A standby that is cut off from its peers and servers may announce for a moment, and has no clients.
 	hasClients := !announced.IsZero() && (!v.HasUnheardNode() || v.Now.Sub(announced) > lossTime(v))
 	began := v.Now.Add(-timing.ServerFailure)
@@ -186,15 +186,15 @@ func (s *Service) trackServers(v *view.Service, in *Facts) {
 	case !hasClients, v.Now.Sub(s.account.lastEnd()) < timing.VerdictLag: // The checks may only have been slower than the probes.
 	case in.LacksServers && !s.lackedServers:
 		s.addOwn(v, began, "the proxy on "+v.Node.Self()+" lost its servers")
-	case in.DoubtsServers && !s.doubtedServers:
+	case in.ClientsFailToo && !s.clientsFailedToo:
 		s.account.suspect(period{began, v.Now})
 	}
 	s.lackedServers = in.LacksServers
-	s.doubtedServers = in.DoubtsServers
+	s.clientsFailedToo = in.ClientsFailToo
 }
 
 // addOwn adds an outage that this node has seen itself, and that has just ended. It journals the outage, and gossips a brief one.
-func (s *Service) addOwn(v *view.Service, began time.Time, why string) {
+func (s *Accountant) addOwn(v *view.Service, began time.Time, why string) {
 	outage := period{began, v.Now}
 	if outage.length() == 0 {
 		return

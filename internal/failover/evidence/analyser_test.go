@@ -44,7 +44,7 @@ services:
 		want        bool
 	}{{0, 0, false}, {timeout, 0, true}, {0, timeout, true}} {
 		v := &view.Service{Clock: timing.At(time.Unix(1e9, 0)), Node: node, Name: "atm", Model: m.Services[0]}
-		s := NewService(v, observed.NewNetwork(node))
+		s := NewAnalyser(v, observed.NewNetwork(node))
 		vip := v.VIPs()[0]
 		s.Configure(nil)
 		s.path(vip).Nodes = []string{"old"}

@@ -17,14 +17,14 @@ import (
 	"rhid/services"
 )
 
-// Service has this node's conclusions about one service, and the facts that they are drawn from.
-type Service struct {
+// Analyser draws this node's conclusions about one service, and has the facts that they are drawn from.
+type Analyser struct {
 	// UnreachableSince is when some node began to find a VIP unreachable. It is zero if no node does.
 	UnreachableSince time.Time
 
 	view  *view.Service
 	net   *observed.Network
-	facts *observed.Service
+	facts *observed.Facts
 
 	peerVerdicts map[string]*peerVerdict
 	arrivals     arrivalVerdict
@@ -68,15 +68,15 @@ type Own struct {
 
 // judge combines a Service with the state of this node's own route. The rules that need both are its methods.
 type judge struct {
-	*Service
+	*Analyser
 
 	own *Own
 }
 
-// NewService returns a service of which nothing is known.
-func NewService(v *view.Service, net *observed.Network) Service {
-	facts := new(observed.NewService(v, net))
-	return Service{view: v, net: net, facts: facts, tried: tried.NewRecord(v, facts), peerVerdicts: map[string]*peerVerdict{}}
+// NewAnalyser returns a service of which nothing is known.
+func NewAnalyser(v *view.Service, net *observed.Network) Analyser {
+	facts := new(observed.NewFacts(v, net))
+	return Analyser{view: v, net: net, facts: facts, tried: tried.NewRecord(v, facts), peerVerdicts: map[string]*peerVerdict{}}
 }
 
 // Paths has the facts and conclusions about VIPs. They are kept across a reload, even one that moves a VIP to another service.
@@ -87,16 +87,16 @@ type savedPath struct {
 	verdict *lossVerdict
 }
 
-// SavePaths copies the facts and conclusions about the service's VIPs into a map before a reload. [Service.Configure] restores them from
+// SavePaths copies the facts and conclusions about the service's VIPs into a map before a reload. [Analyser.Configure] restores them from
 // it.
-func (s *Service) SavePaths(into Paths) {
+func (s *Analyser) SavePaths(into Paths) {
 	for vip, path := range s.facts.Paths {
 		into[vip] = savedPath{facts: path, verdict: s.lossVerdicts[vip]}
 	}
 }
 
 // Configure applies a reloaded configuration. The argument `saved` has what was known about the VIPs before the reload.
-func (s *Service) Configure(saved Paths) {
+func (s *Analyser) Configure(saved Paths) {
 	maps.DeleteFunc(s.peerVerdicts, func(name string, _ *peerVerdict) bool { return !s.view.Node.IsConfigured(name) })
 	if s.view.Remote {
 		s.facts.Configure(nil)
@@ -114,32 +114,32 @@ func (s *Service) Configure(saved Paths) {
 }
 
 // ApplyProbe records the result of the probes of a VIP.
-func (s *Service) ApplyProbe(vip netip.Prefix, result pathprobe.Result) {
+func (s *Analyser) ApplyProbe(vip netip.Prefix, result pathprobe.Result) {
 	s.restartSuspicionIfRouteReturns(vip, result)
 	s.facts.ApplyProbe(vip, result)
 }
 
 // ApplyReverseProbe records whether a router's reply to a ping from the VIP has arrived.
-func (s *Service) ApplyReverseProbe(target pathprobe.Target, result pathprobe.Result) {
+func (s *Analyser) ApplyReverseProbe(target pathprobe.Target, result pathprobe.Result) {
 	s.facts.ApplyReverseProbe(target, result)
 }
 
 // ForgetPaths clears the history of the probes, for `rhid forget-paths`.
-func (s *Service) ForgetPaths() { s.facts.ForgetPaths() }
+func (s *Analyser) ForgetPaths() { s.facts.ForgetPaths() }
 
 // RestoreHistory records that the probes of a VIP used to pass, because this node has restarted with a step-down for that VIP in its stored
 // state.
-func (s *Service) RestoreHistory(vip netip.Prefix) { s.facts.RestoreHistory(vip) }
+func (s *Analyser) RestoreHistory(vip netip.Prefix) { s.facts.RestoreHistory(vip) }
 
 // WasExported reports whether this node has ever known of a route of the service in a router.
-func (s *Service) WasExported() bool { return !s.facts.FirstExportAt.IsZero() }
+func (s *Analyser) WasExported() bool { return !s.facts.FirstExportAt.IsZero() }
 
 // RoutesChanged makes this node probe the service at the fast rate for a while.
-func (s *Service) RoutesChanged() { s.facts.RoutesChanged() }
+func (s *Analyser) RoutesChanged() { s.facts.RoutesChanged() }
 
 // TrackPeers records what the peers report. It returns the peers whose route has just been exported, and the peers that are heard again and
 // have begun to announce meanwhile.
-func (s *Service) TrackPeers() (exported, missed []string) {
+func (s *Analyser) TrackPeers() (exported, missed []string) {
 	for peer := range s.view.Node.Peers {
 		if s.peerVerdicts[peer.Name] == nil {
 			s.peerVerdicts[peer.Name] = new(peerVerdict)
@@ -163,7 +163,7 @@ type Summary struct {
 }
 
 // Update runs all steps, in the order that the package comment gives.
-func (s *Service) Update(own *Own) Summary {
+func (s *Analyser) Update(own *Own) Summary {
 	j := judge{s, own}
 	if own.Act.Announcing() {
 		s.facts.RecordOwnRank(own.Act.Rank)
@@ -207,38 +207,38 @@ func (s *Service) Update(own *Own) Summary {
 }
 
 // Facts returns what has been observed, without any conclusion.
-func (s *Service) Facts() *observed.Service { return s.facts }
+func (s *Analyser) Facts() *observed.Facts { return s.facts }
 
 // Tried returns the record of the places that have been tried for an indirect sign.
-func (s *Service) Tried() *tried.Record { return s.tried }
+func (s *Analyser) Tried() *tried.Record { return s.tried }
 
-func (s *Service) path(vip netip.Prefix) *observed.Path { return s.facts.Paths[vip] }
+func (s *Analyser) path(vip netip.Prefix) *observed.Path { return s.facts.Paths[vip] }
 
-func (s *Service) self() string { return s.view.Node.Self() }
+func (s *Analyser) self() string { return s.view.Node.Self() }
 
-func (s *Service) lossTime() time.Duration { return s.view.Node.Config().Cluster.LossTime }
+func (s *Analyser) lossTime() time.Duration { return s.view.Node.Config().Cluster.LossTime }
 
 // countsAsSitePeer reports whether a node is in this site, or uses this node's routers. It holds for this node too.
-func (s *Service) countsAsSitePeer(node string) bool {
+func (s *Analyser) countsAsSitePeer(node string) bool {
 	return !s.view.Node.IsRemote(node) || s.sharesRouters(node)
 }
 
 // sharesRouters reports whether all of a node's routers are BGP neighbours of this node too.
-func (s *Service) sharesRouters(node string) bool {
+func (s *Analyser) sharesRouters(node string) bool {
 	return s.usesBGP() && s.net.BGP.Shared[node] != nil
 }
 
 // ReconnectedAt returns when this node got a session with a router again. It is zero while the node has none, and if it never lacked one.
-func (s *Service) ReconnectedAt() time.Time { return s.reconnectedAt }
+func (s *Analyser) ReconnectedAt() time.Time { return s.reconnectedAt }
 
 // LinkDown reports whether no probe gets to this node's router any more.
-func (s *Service) LinkDown() bool { return s.net.OwnLinkDown() }
+func (s *Analyser) LinkDown() bool { return s.net.OwnLinkDown() }
 
 // LinkWorks reports whether this node's router returns the probes of this node's own address.
-func (s *Service) LinkWorks() bool { return s.net.ProbesOf(s.self()).UplinkAnswers() }
+func (s *Analyser) LinkWorks() bool { return s.net.ProbesOf(s.self()).UplinkAnswers() }
 
 // LinkJustFailed reports whether this node's router has stopped returning this node's probes, less than a hold time ago. If the routing
 // session stays up for longer than that, the link works, and a firewall drops the probes.
-func (s *Service) LinkJustFailed() bool {
+func (s *Analyser) LinkJustFailed() bool {
 	return !s.net.LinkFailedAt.IsZero() && s.view.Within(s.net.LinkFailedAt, s.staleRouteTime(s.self()))
 }

@@ -15,7 +15,7 @@ func TestRemovedNodesAreForgotten(t *testing.T) {
 	node := &view.Node{}
 	v := &view.Service{Node: node, Name: "atm"}
 	net := NewNetwork(node)
-	s := NewService(v, net)
+	s := NewFacts(v, net)
 	for i := range 10 {
 		peer := fmt.Sprint("peer", i)
 		cfg, err := config.Parse("rhid.yaml", fmt.Appendf(nil, `

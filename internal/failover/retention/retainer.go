@@ -14,10 +14,10 @@ import (
 	"rhid/services"
 )
 
-// Service is this node's role in a service's chain, which is the list of nodes that may have the service's connections. The role decides
-// how long this node keeps the VIPs. A nil *Service stands for a service without `keep_connections`. The exported methods accept nil,
+// Retainer has this node's role in a service's chain, which is the list of nodes that may have the service's connections. The role decides
+// how long this node keeps the VIPs. A nil *Retainer stands for a service without `keep_connections`. The exported methods accept nil,
 // except for Adjust and ObserveLAN.
-type Service struct {
+type Retainer struct {
 	view *view.Service
 	host *Forwarding
 
@@ -60,7 +60,7 @@ type Input struct {
 
 // Adjust updates the chain and this node's role in it. It returns the given route action with two changes. The VIPs stay on this host for
 // as long as its connections need them. And a first announcement waits until this node and the active nodes forward to each other.
-func (s *Service) Adjust(route model.RouteAction, in Input) model.RouteAction {
+func (s *Retainer) Adjust(route model.RouteAction, in Input) model.RouteAction {
 	s.updateChain(in.Paused)
 	s.updateSkips()
 	s.view.TrackSince(&s.withdrawnAt, route.Action != announce.Announce && !in.HasRoute)
@@ -91,7 +91,7 @@ func (s *Service) Adjust(route model.RouteAction, in Input) model.RouteAction {
 // nextRole returns this node's role in the chain. A node is Active while it announces, and Retaining after its withdrawal, until its
 // connections have ended or `keep_connections_for` has passed. It is then Leaving until no peer forwards to it, and finally Standby. It
 // stays in the chain only while it has the VIPs.
-func (s *Service) nextRole(action announce.Action, in Input) cluster.ChainRole {
+func (s *Retainer) nextRole(action announce.Action, in Input) cluster.ChainRole {
 	if action == announce.Announce && in.Bound {
 		return cluster.ChainActive
 	}
@@ -119,7 +119,7 @@ func (s *Service) nextRole(action announce.Action, in Input) cluster.ChainRole {
 
 // roleAfterStart returns this node's role after the daemon has started. Once the connections are counted, the node keeps any that remain
 // from the daemon's previous run.
-func (s *Service) roleAfterStart(in Input) cluster.ChainRole {
+func (s *Retainer) roleAfterStart(in Input) cluster.ChainRole {
 	if in.Bound && s.mayHaveConnections() {
 		return cluster.ChainRetaining
 	}
@@ -131,16 +131,16 @@ func (s *Service) roleAfterStart(in Input) cluster.ChainRole {
 }
 
 // mayHaveConnections reports whether the last count has found a connection, or was cut short before it could find one.
-func (s *Service) mayHaveConnections() bool { return s.connections > 0 || s.incomplete }
+func (s *Retainer) mayHaveConnections() bool { return s.connections > 0 || s.incomplete }
 
 // grace is how long after a withdrawal new connections may still arrive.
-func (s *Service) grace() time.Duration {
+func (s *Retainer) grace() time.Duration {
 	return max(s.view.Model.Conf.VIP.Linger, timing.MinRetention)
 }
 
 // countIsStale reports whether the last count began before the withdrawal or, once the grace period has ended, before the end of that
 // period. On a busy host a count can be seconds old.
-func (s *Service) countIsStale() bool {
+func (s *Retainer) countIsStale() bool {
 	since := s.withdrawnAt
 	if s.view.Elapsed(since, s.grace()) {
 		since = since.Add(s.grace())
@@ -149,7 +149,7 @@ func (s *Service) countIsStale() bool {
 }
 
 // readObservation summarises the forwarder's last state over the VIPs of the service.
-func (s *Service) readObservation() {
+func (s *Retainer) readObservation() {
 	seen := &s.host.observed
 	vips := s.view.VIPs()
 	s.connections = 0
@@ -170,7 +170,7 @@ func (s *Service) readObservation() {
 
 // refreshPublishedCount updates the number of connections that this node gossips, at most once in timing.CountInterval. A change from or to
 // zero is published at once, because operators wait for it.
-func (s *Service) refreshPublishedCount() {
+func (s *Retainer) refreshPublishedCount() {
 	if s.role != cluster.ChainRetaining {
 		s.publishedCount = 0
 		return
@@ -185,7 +185,7 @@ func (s *Service) refreshPublishedCount() {
 	}
 }
 
-func (s *Service) recordRole(next cluster.ChainRole) {
+func (s *Retainer) recordRole(next cluster.ChainRole) {
 	level := slog.LevelInfo
 	event := control.Event{Kind: "connections", Subject: s.view.Name, Service: s.view.Name}
 	switch {
@@ -210,7 +210,7 @@ func (s *Service) recordRole(next cluster.ChainRole) {
 }
 
 // Published returns what the other nodes need to know, and whether a count of zero connections is still to be confirmed.
-func (s *Service) Published() (state cluster.Forwarding, counting bool) {
+func (s *Retainer) Published() (state cluster.Forwarding, counting bool) {
 	switch {
 	case s == nil:
 		return state, false
@@ -225,7 +225,7 @@ func (s *Service) Published() (state cluster.Forwarding, counting bool) {
 }
 
 // Status returns the connections on this host, and the peers that may have some.
-func (s *Service) Status() (connections int, chain []string) {
+func (s *Retainer) Status() (connections int, chain []string) {
 	if s == nil {
 		return 0, nil
 	}
@@ -233,9 +233,9 @@ func (s *Service) Status() (connections int, chain []string) {
 }
 
 // InChain reports whether peers forward connections to this node.
-func (s *Service) InChain() bool { return s != nil && s.role.IsMember() }
+func (s *Retainer) InChain() bool { return s != nil && s.role.IsMember() }
 
 // OutlivesDaemon reports whether the service's VIPs and forwarding rules must stay in the kernel when the daemon exits.
-func (s *Service) OutlivesDaemon() bool {
+func (s *Retainer) OutlivesDaemon() bool {
 	return s != nil && (s.role == cluster.ChainStarting || (s.InChain() && s.mayHaveConnections()))
 }

@@ -15,8 +15,8 @@ import (
 	"rhid/services"
 )
 
-// Service has the facts about one service.
-type Service struct {
+// Facts is what has been observed of one service.
+type Facts struct {
 	Paths map[netip.Prefix]*Path // nil if this node is no candidate for the service
 
 	AnnouncingSince time.Time // since when this node announces; zero if it does not
@@ -49,14 +49,14 @@ type RankHistory struct {
 	ChangedAt         time.Time
 }
 
-// NewService returns a service of which nothing is known.
-func NewService(v *view.Service, net *Network) Service {
-	return Service{view: v, net: net, peers: map[string]*PeerRoute{}, OwnRank: RankHistory{Current: Unannounced}}
+// NewFacts returns a service of which nothing is known.
+func NewFacts(v *view.Service, net *Network) Facts {
+	return Facts{view: v, net: net, peers: map[string]*PeerRoute{}, OwnRank: RankHistory{Current: Unannounced}}
 }
 
 // Configure applies a reloaded configuration. The argument `saved` has the VIPs' probe history from before the reload. A VIP keeps that
 // history even if the VIP belonged to another service.
-func (s *Service) Configure(saved map[netip.Prefix]*Path) {
+func (s *Facts) Configure(saved map[netip.Prefix]*Path) {
 	maps.DeleteFunc(s.peers, func(name string, _ *PeerRoute) bool { return !s.view.Node.IsConfigured(name) })
 	if s.view.Remote {
 		return
@@ -69,10 +69,10 @@ func (s *Service) Configure(saved map[netip.Prefix]*Path) {
 }
 
 // RoutesChanged records that the traffic may be about to move.
-func (s *Service) RoutesChanged() { s.ChangedAt = s.view.Node.Now }
+func (s *Facts) RoutesChanged() { s.ChangedAt = s.view.Node.Now }
 
 // ApplyProbe records the result of the probes of a VIP.
-func (s *Service) ApplyProbe(vip netip.Prefix, result pathprobe.Result) {
+func (s *Facts) ApplyProbe(vip netip.Prefix, result pathprobe.Result) {
 	path := s.Paths[vip]
 	node := s.view.Node
 	for _, name := range path.Nodes {
@@ -101,7 +101,7 @@ func (s *Service) ApplyProbe(vip netip.Prefix, result pathprobe.Result) {
 }
 
 // ApplyReverseProbe records whether a router's reply to a ping from the VIP has arrived.
-func (s *Service) ApplyReverseProbe(target pathprobe.Target, result pathprobe.Result) {
+func (s *Facts) ApplyReverseProbe(target pathprobe.Target, result pathprobe.Result) {
 	path := s.Paths[target.VIP]
 	path.RoutedFrom = slices.DeleteFunc(slices.Clone(path.RoutedFrom), func(router netip.Addr) bool { return router == target.Router })
 	if len(result.Nodes) > 0 {
@@ -110,7 +110,7 @@ func (s *Service) ApplyReverseProbe(target pathprobe.Target, result pathprobe.Re
 }
 
 // ForgetPaths clears the history of the probes, and keeps only what they show now.
-func (s *Service) ForgetPaths() {
+func (s *Facts) ForgetPaths() {
 	for vip, path := range s.Paths {
 		path.EverAnswered = false
 		path.PassedInSite = false
@@ -127,7 +127,7 @@ func (s *Service) ForgetPaths() {
 }
 
 // RecordOwnRank notes the rank of this node's route, or Unannounced.
-func (s *Service) RecordOwnRank(rank int) {
+func (s *Facts) RecordOwnRank(rank int) {
 	if rank != s.OwnRank.Current {
 		s.OwnRank = RankHistory{Current: rank, Previous: s.OwnRank.Current, ChangedAt: s.view.Now}
 	}
@@ -142,7 +142,7 @@ type OwnRoute struct {
 
 // Record updates the times at which the service's present conditions began, such as this node's announcement. It runs in every evaluation
 // of the service.
-func (s *Service) Record(own OwnRoute) {
+func (s *Facts) Record(own OwnRoute) {
 	if !own.Announcing && !s.AnnouncingSince.IsZero() {
 		s.WithdrawnAt = s.view.Now
 	}
@@ -163,12 +163,12 @@ func (s *Service) Record(own OwnRoute) {
 	s.recordFirstExport(own.Exported)
 }
 
-func (s *Service) reportsLossUnheard(node services.Node) bool {
+func (s *Facts) reportsLossUnheard(node services.Node) bool {
 	probes := s.net.ProbesOf(node.Name)
 	return probes.RunsUnheard() && probes.Troubles.MayHave(pathprobe.ProbesLost, s.view.Name)
 }
 
-func (s *Service) recordFirstExport(ownExported bool) {
+func (s *Facts) recordFirstExport(ownExported bool) {
 	if !s.FirstExportAt.IsZero() || !s.view.Node.Settled() {
 		return
 	}
@@ -181,27 +181,27 @@ func (s *Service) recordFirstExport(ownExported bool) {
 }
 
 // AnyPath reports whether the function `match` is true for the probe results of at least one VIP.
-func (s *Service) AnyPath(match func(*Path) bool) bool {
+func (s *Facts) AnyPath(match func(*Path) bool) bool {
 	return slices.ContainsFunc(s.view.VIPs(), func(vip netip.Prefix) bool { return match(s.Paths[vip]) })
 }
 
 // AllPaths reports whether the function `match` is true for the probe results of every VIP.
-func (s *Service) AllPaths(match func(*Path) bool) bool {
+func (s *Facts) AllPaths(match func(*Path) bool) bool {
 	return !s.AnyPath(func(p *Path) bool { return !match(p) })
 }
 
 // Reaches reports whether this node's path probes of some VIP arrive at a node.
-func (s *Service) Reaches(node string) bool {
+func (s *Facts) Reaches(node string) bool {
 	return s.AnyPath(func(p *Path) bool { return slices.Contains(p.Nodes, node) })
 }
 
 // ProbesArrive reports whether other nodes' service probes arrive at this host.
-func (s *Service) ProbesArrive() bool {
+func (s *Facts) ProbesArrive() bool {
 	return s.AnyPath(func(p *Path) bool { return p.Raw.Service.Received })
 }
 
 // Received returns what the routers advertise for a VIP. It is empty unless the service is announced over BGP.
-func (s *Service) Received(vip netip.Prefix) []ReceivedRoute {
+func (s *Facts) Received(vip netip.Prefix) []ReceivedRoute {
 	if !s.view.Via(model.ViaBGP) {
 		return nil
 	}
@@ -209,11 +209,11 @@ func (s *Service) Received(vip netip.Prefix) []ReceivedRoute {
 }
 
 // AnyReceived reports whether the function `match` is true for some route that a router advertises for a VIP of the service.
-func (s *Service) AnyReceived(match func(ReceivedRoute) bool) bool {
+func (s *Facts) AnyReceived(match func(ReceivedRoute) bool) bool {
 	return slices.ContainsFunc(s.view.VIPs(), func(vip netip.Prefix) bool { return slices.ContainsFunc(s.Received(vip), match) })
 }
 
 // IsReflected reports whether a router advertises a route of this cluster for a VIP.
-func (s *Service) IsReflected(vip netip.Prefix) bool {
+func (s *Facts) IsReflected(vip netip.Prefix) bool {
 	return slices.ContainsFunc(s.Received(vip), ReceivedRoute.OfCluster)
 }

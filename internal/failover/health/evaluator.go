@@ -16,8 +16,8 @@ import (
 	"rhid/services"
 )
 
-// Service is the health of one service on this node.
-type Service struct {
+// Evaluator combines the checks into the health of one service on this node.
+type Evaluator struct {
 	Outcome          checks.Outcome // the combined result of the service's own health checks
 	DegradedSince    time.Time
 	GroupFaults      []status.GroupFault
@@ -49,11 +49,11 @@ type Result struct {
 	depends checks.Dependency
 }
 
-// NewService returns a service whose health is unknown until Configure and Update.
-func NewService(v *view.Service, all *Checks) Service { return Service{view: v, checks: all} }
+// NewEvaluator returns a service whose health is unknown until Configure and Update.
+func NewEvaluator(v *view.Service, all *Checks) Evaluator { return Evaluator{view: v, checks: all} }
 
 // Configure applies a new configuration, and keeps the state of the servers.
-func (s *Service) Configure() {
+func (s *Evaluator) Configure() {
 	inherit := func(c, previous *checks.Composition) *checks.Composition {
 		if previous != nil {
 			c.Inherit(previous)
@@ -84,7 +84,7 @@ func (s *Service) Configure() {
 }
 
 // Update evaluates the service. It must be called after a health check has changed, and at the time Outcome.Next.
-func (s *Service) Update() Result {
+func (s *Evaluator) Update() Result {
 	conf := s.view.Model
 	node := s.view.Node
 	s.Outcome = s.composition.Judge(func(check string, server int) checks.Member {
@@ -122,7 +122,7 @@ func (s *Service) Update() Result {
 }
 
 // Count takes the health that counts for the election. That is the result of Update, unless a rule delays or overrules it.
-func (s *Service) Count(health services.Health) {
+func (s *Evaluator) Count(health services.Health) {
 	if s.counted == services.HealthDown && health > services.HealthDown {
 		s.repairs++
 	}
@@ -130,14 +130,14 @@ func (s *Service) Count(health services.Health) {
 }
 
 // Counted returns the health that Count has last taken.
-func (s *Service) Counted() services.Health { return s.counted }
+func (s *Evaluator) Counted() services.Health { return s.counted }
 
 // Repairs returns how often that health has recovered from Down.
-func (s *Service) Repairs() int { return s.repairs }
+func (s *Evaluator) Repairs() int { return s.repairs }
 
 // failsOnlyByProxy reports whether some health check is down, and each such check only passes on the proxy's own report that its servers
 // are down.
-func (s *Service) failsOnlyByProxy() (found bool) {
+func (s *Evaluator) failsOnlyByProxy() (found bool) {
 	for _, id := range s.view.Model.Members {
 		c := s.checks.byID[id]
 		if c.State == checks.Down && !c.byProxy {
@@ -149,27 +149,27 @@ func (s *Service) failsOnlyByProxy() (found bool) {
 }
 
 // OnBackups reports whether the service is up, and a health check finds that its proxy has only backup servers left.
-func (s *Service) OnBackups() bool {
+func (s *Evaluator) OnBackups() bool {
 	isOnBackups := func(id string) bool { return s.checks.byID[id].OnBackups }
 	return s.Outcome.Degraded && slices.ContainsFunc(s.view.Model.Members, isOnBackups)
 }
 
 // ServersFailing reports whether a health check finds that the proxy's servers fail their checks, and are not marked down yet.
-func (s *Service) ServersFailing() bool {
+func (s *Evaluator) ServersFailing() bool {
 	return slices.ContainsFunc(s.view.Model.Members, func(id string) bool { return s.checks.byID[id].ServersFailing })
 }
 
-// ClientsFailWithServers reports whether such servers have failed a client too.
-func (s *Service) ClientsFailWithServers() bool {
+// ClientsFailToo reports whether such servers have failed a client too.
+func (s *Evaluator) ClientsFailToo() bool {
 	return slices.ContainsFunc(s.view.Model.Members, func(id string) bool { return s.checks.byID[id].ClientsFailToo })
 }
 
 // AllServersSilent reports whether a health check finds that neither the proxy's active servers nor its backups answer.
-func (s *Service) AllServersSilent() bool {
+func (s *Evaluator) AllServersSilent() bool {
 	return slices.ContainsFunc(s.view.Model.Members, func(id string) bool { return s.checks.byID[id].allServersSilent })
 }
 
-func (s *Service) describeExit() string {
+func (s *Evaluator) describeExit() string {
 	conf := s.view.Model
 	i := slices.IndexFunc(conf.Members, func(id string) bool { return s.checks.byID[id].Exited })
 	if i < 0 || s.Outcome.State != checks.Up {
@@ -191,7 +191,7 @@ func (s *Service) describeExit() string {
 
 // updatePenalty adds up the weights of the failing checks that lower this node's preference, and reports whether all such checks have a
 // result. A failing check shows as a degraded service.
-func (s *Service) updatePenalty() (known bool) {
+func (s *Evaluator) updatePenalty() (known bool) {
 	s.Penalty = 0
 	known = true
 	for _, p := range s.view.Model.Penalties {
@@ -207,7 +207,7 @@ func (s *Service) updatePenalty() (known bool) {
 	return known
 }
 
-func (s *Service) judgePenalty(p model.Penalty) checks.Member {
+func (s *Evaluator) judgePenalty(p model.Penalty) checks.Member {
 	if p.Composed == nil {
 		return s.checks.member(p.ID)
 	}
@@ -216,12 +216,12 @@ func (s *Service) judgePenalty(p model.Penalty) checks.Member {
 }
 
 // IsFull reports whether a health check of the service finds its server full: the server works, but has no room for more clients.
-func (s *Service) IsFull() bool {
+func (s *Evaluator) IsFull() bool {
 	return slices.ContainsFunc(s.view.Model.Members, func(id string) bool { return s.checks.byID[id].Full })
 }
 
 // IsProxyDown reports whether the service is down because this host's HAProxy does not answer its health check.
-func (s *Service) IsProxyDown() bool {
+func (s *Evaluator) IsProxyDown() bool {
 	findsNoProxy := func(id string) bool {
 		c := s.checks.byID[id]
 		return c.proxy && c.State == checks.Down && c.noAnswer
@@ -230,26 +230,26 @@ func (s *Service) IsProxyDown() bool {
 }
 
 // LacksProxy reports whether a health check finds that the service's proxy has exited, or no longer answers.
-func (s *Service) LacksProxy() bool {
+func (s *Evaluator) LacksProxy() bool {
 	return slices.ContainsFunc(s.view.Model.Members, func(id string) bool { return s.checks.byID[id].ProgramIsGone })
 }
 
 // MayHang reports whether a full server may be hung instead: some health check finds the server full, and no such check can rule out a
 // hang.
-func (s *Service) MayHang() bool {
+func (s *Evaluator) MayHang() bool {
 	worksWhileFull := func(id string) bool { return s.checks.byID[id].Full && !s.checks.byID[id].MayHang }
 	return s.IsFull() && !slices.ContainsFunc(s.view.Model.Members, worksWhileFull)
 }
 
 // Demotion says which failed link makes other nodes preferable. Its Code is empty if none does.
-func (s *Service) Demotion() services.Reason {
+func (s *Evaluator) Demotion() services.Reason {
 	_, why := s.checks.failedLink(s.view.Model.Conf, model.EffectStandby)
 	return why
 }
 
 // nameFailedChecks adds the names of the failed checks to the reason why a service with a pool of servers is down. It also blames the
 // checks instead of the pool if enough servers are up, or if the only "servers" are this node's own proxy.
-func (s *Service) nameFailedChecks(reason services.Reason) services.Reason {
+func (s *Evaluator) nameFailedChecks(reason services.Reason) services.Reason {
 	conf := s.view.Model
 	isRemote := func(server config.Server) bool { return s.view.Node.Model.OwnTarget(server.Address) == server.Address }
 	if !s.composition.PoolDown() || !slices.ContainsFunc(conf.Conf.Servers.Addresses, isRemote) {
@@ -268,12 +268,12 @@ func (s *Service) nameFailedChecks(reason services.Reason) services.Reason {
 }
 
 // Onset estimates when the service failed or recovered, by the check that changed last. It may be zero.
-func (s *Service) Onset() time.Time { return s.lastChanged().onset }
+func (s *Evaluator) Onset() time.Time { return s.lastChanged().onset }
 
 // TimedOut reports whether the check that changed last got no answer at all. The fault may then be on the path to its target.
-func (s *Service) TimedOut() bool { return s.lastChanged().timedOut }
+func (s *Evaluator) TimedOut() bool { return s.lastChanged().timedOut }
 
-func (s *Service) lastChanged() *check {
+func (s *Evaluator) lastChanged() *check {
 	latest := &check{}
 	for _, id := range s.view.Model.Members {
 		if c := s.checks.byID[id]; c.changed.After(latest.changed) {
@@ -285,7 +285,7 @@ func (s *Service) lastChanged() *check {
 
 // LastGood returns the time of the last successful health check of a service that is down, and otherwise zero. It uses the check that
 // failed last, because a pool may have served for days without the servers that failed earlier.
-func (s *Service) LastGood() time.Time {
+func (s *Evaluator) LastGood() time.Time {
 	latest := &check{}
 	consider := func(id string) checks.Member {
 		if c := s.checks.byID[id]; c.State == checks.Down && c.changed.After(latest.changed) {
@@ -304,7 +304,7 @@ func (s *Service) LastGood() time.Time {
 }
 
 // updateGroupChecks returns the best health that the checks of the service's groups allow.
-func (s *Service) updateGroupChecks() Result {
+func (s *Evaluator) updateGroupChecks() Result {
 	worst := Result{Health: services.HealthUp}
 	old := s.GroupFaults
 	now := s.view.Node.Now

@@ -25,7 +25,7 @@ const (
 
 // fixture is service atm, with two VIPs, on node self. Its peers a, b and z are up.
 type fixture struct {
-	*Service
+	*Retainer
 
 	forwarding *Forwarding
 	v          *view.Service
@@ -67,7 +67,7 @@ func newRetaining(connections int) *fixture {
 
 func (f *fixture) configure() {
 	f.forwarding.Configure(slices.Values([]*view.Service{f.v}))
-	f.Service = f.forwarding.Service("atm")
+	f.Retainer = f.forwarding.Service("atm")
 }
 
 func (f *fixture) advance(d time.Duration) {
@@ -125,7 +125,7 @@ func expect[T any](t *testing.T, what string, got, want T) {
 }
 
 func TestServiceWithoutRetentionReportsNothing(t *testing.T) {
-	var s *Service
+	var s *Retainer
 	state, counting := s.Published()
 	connections, chain := s.Status()
 	expect(t, "published", state, cluster.Forwarding{})
