@@ -74,10 +74,10 @@ func (d *driver) healthy() Event {
 
 func peerSays(state cluster.ServiceState, synced bool) Event {
 	peer := cluster.NodeView{
-		Node: cluster.Node{Name: "peer"}, Liveness: cluster.Alive, Synced: synced,
+		Name: "peer", Liveness: cluster.Alive, Synced: synced,
 		State: &cluster.State{Services: map[string]cluster.ServiceState{"atm": state}},
 	}
-	self := cluster.NodeView{Node: cluster.Node{Name: "self"}, Liveness: cluster.Alive}
+	self := cluster.NodeView{Name: "self", Liveness: cluster.Alive}
 	return ClusterObserved{cluster.View{Self: "self", Certainty: cluster.Settled, Nodes: []cluster.NodeView{self, peer}}}
 }
 
@@ -87,8 +87,8 @@ func exportedAs(state announce.PlaceState) Event {
 }
 
 var (
-	activePeer = cluster.ServiceState{State: services.State{Fitness: services.Ready, Announcing: true}, Places: 1}
-	failedPeer = cluster.ServiceState{State: services.State{Fitness: services.Out}}
+	activePeer = cluster.ServiceState{Fitness: services.Ready, Announcing: true, Places: 1}
+	failedPeer = cluster.ServiceState{Fitness: services.Out}
 )
 
 func TestUnsynchronisedPeerEndsNoHandover(t *testing.T) {

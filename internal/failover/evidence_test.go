@@ -41,10 +41,10 @@ services:
 		atm := activePeer
 		atm.Rank = rank
 		state := &cluster.State{Services: map[string]cluster.ServiceState{"atm": atm, "pos": pos}}
-		return cluster.NodeView{Node: cluster.Node{Name: name, Site: "a"}, Liveness: cluster.Alive, Synced: true, State: state}
+		return cluster.NodeView{Name: name, Site: "a", Liveness: cluster.Alive, Synced: true, State: state}
 	}
 	d.feed(d.healthy(), ClusterObserved{cluster.View{Self: "self", Certainty: cluster.Settled, Nodes: []cluster.NodeView{
-		{Node: cluster.Node{Name: "self", Site: "a"}, Liveness: cluster.Alive},
+		{Name: "self", Site: "a", Liveness: cluster.Alive},
 		peer("p1", 0, activePeer), peer("p2", 1, peerState(services.Ready, services.CodeHealthy)),
 	}}})
 	d.feed(SessionsObserved{"10.1.0.254": {Established: true, IPv4: true, Since: d.node.Now}},

@@ -25,7 +25,7 @@ services: [{name: atm, vips: [10.255.0.10/32], order: [active, peer, self], via:
 		t.Fatal(err)
 	}
 	view := func(active cluster.NodeView, rejection string) Event {
-		observed := peerSays(cluster.ServiceState{State: services.State{Fitness: services.Ready}}, true).(ClusterObserved)
+		observed := peerSays(cluster.ServiceState{Fitness: services.Ready}, true).(ClusterObserved)
 		active.Name = "active"
 		observed.View.Nodes = append(observed.View.Nodes, active)
 		observed.View.Rejection.Reason = rejection

@@ -48,7 +48,7 @@ func singleNodeView(node *view.Node, drains []cluster.Intent) *cluster.View {
 	conf := &node.Model.Self
 	state.Services = maps.Clone(state.Services)
 	self := cluster.NodeView{
-		Node:     cluster.Node{Name: conf.Name, Site: conf.Site, Address: conf.Address, Key: cluster.PublicKey(conf.PublicKey)},
+		Name: conf.Name, Site: conf.Site, Address: conf.Address, Key: cluster.PublicKey(conf.PublicKey),
 		Liveness: cluster.Alive, Since: node.Started, Synced: true, State: &state,
 	}
 	return &cluster.View{Self: conf.Name, Certainty: cluster.Single, Since: node.Started, Nodes: []cluster.NodeView{self}, Intents: drains}

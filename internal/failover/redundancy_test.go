@@ -34,16 +34,16 @@ func (d *driver) alarmsAfter(delay time.Duration) []string {
 
 func viewWithPeer(liveness cluster.Liveness, state cluster.ServiceState, overrides ...cluster.Intent) cluster.View {
 	return cluster.View{Self: "self", Certainty: cluster.Settled, Intents: overrides, Nodes: []cluster.NodeView{
-		{Node: cluster.Node{Name: "self"}, Liveness: cluster.Alive},
+		{Name: "self", Liveness: cluster.Alive},
 		{
-			Node: cluster.Node{Name: "peer"}, Liveness: liveness, Synced: true,
+			Name: "peer", Liveness: liveness, Synced: true,
 			State: &cluster.State{Services: map[string]cluster.ServiceState{"atm": state}},
 		},
 	}}
 }
 
 func peerState(fitness services.Fitness, code services.Code) cluster.ServiceState {
-	return cluster.ServiceState{State: services.State{Fitness: fitness, Reason: services.Reason{Code: code}}}
+	return cluster.ServiceState{Fitness: fitness, Code: code}
 }
 
 func TestAlarmsAndFailoverWhenTheActivePeerGoes(t *testing.T) {

@@ -144,7 +144,7 @@ func TestPeerWithoutDaemonStaysInTheChainUntilTheLimit(t *testing.T) {
 
 // With OSPF, clients use a route for a second or more before its node has read it back.
 func TestPlannedAnnouncementWaitsForAPeerWhoseRouteIsUnconfirmed(t *testing.T) {
-	drained := cluster.ServiceState{State: services.State{Fitness: services.Drained, Announcing: true}}
+	drained := cluster.ServiceState{Fitness: services.Drained, Announcing: true}
 	d := newKeepingDriver(t, "peer, self", nil)
 	d.feed(d.healthy(), peerInChain(drained, cluster.ChainActive), hostHasVIP(true), counted(0, "peer"))
 	if vip := d.wanted[0]; vip.Action != announce.Withdraw {

@@ -12,7 +12,7 @@ import (
 
 func TestActiveNodeGoesOnAfterAPause(t *testing.T) {
 	r := activeRig(t)
-	r.send(r.says("peer", "atm", cluster.ServiceState{State: services.State{Fitness: services.Ready, Term: 4}}))
+	r.send(r.says("peer", "atm", cluster.ServiceState{Fitness: services.Ready, Term: 4}))
 	r.send(Stalled{time.Minute})
 	r.wantJournal("daemon", "INFO self stood still: 1m0s")
 	r.equal("paused in term", r.published("atm").PausedInTerm, uint64(4))

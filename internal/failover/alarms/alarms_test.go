@@ -29,7 +29,7 @@ func newFixture() *fixture {
 	start := time.Unix(1e9, 0)
 	node := &view.Node{Clock: timing.At(start), Started: start.Add(-time.Hour), Model: &model.Model{Self: config.Node{Name: "self"}}}
 	for _, name := range []string{"self", "other", "a", "b"} {
-		peer := cluster.NodeView{Node: cluster.Node{Name: name}, Liveness: cluster.Alive, Started: start.Add(-time.Minute)}
+		peer := cluster.NodeView{Name: name, Liveness: cluster.Alive, Started: start.Add(-time.Minute)}
 		node.Cluster.Nodes = append(node.Cluster.Nodes, peer)
 	}
 	conf := &config.Service{Order: []string{"self", "a", "b"}, VIPs: []netip.Prefix{netip.MustParsePrefix("10.255.0.10/32")}}
@@ -151,7 +151,7 @@ func TestOutageIsJournalledOnceAndSoIsItsEnd(t *testing.T) {
 	expect(t, "outage", f.journal(), f.entry(slog.LevelError, outage))
 
 	f.advance(time.Second)
-	f.says("a", cluster.ServiceState{State: services.State{Announcing: true}, Places: 1})
+	f.says("a", cluster.ServiceState{Announcing: true, Places: 1})
 	f.trackShortage(true)
 	f.trackShortage(true)
 	expect(t, "end", f.journal(), f.entry(slog.LevelInfo, control.Event{What: "announced as asked for again", Detail: "after 2s"}))
@@ -160,7 +160,7 @@ func TestOutageIsJournalledOnceAndSoIsItsEnd(t *testing.T) {
 
 func TestRouteInTransitDelaysTheOutage(t *testing.T) {
 	f := newFixture()
-	f.says("a", cluster.ServiceState{State: services.State{Announcing: true}, Sent: true})
+	f.says("a", cluster.ServiceState{Announcing: true, Sent: true})
 	f.trackShortage(true)
 	f.advance(timing.OutageAfter)
 	f.trackShortage(true)
@@ -177,8 +177,8 @@ func TestNoShortageBeforeReadinessOrWhileAFailoverIsDeferred(t *testing.T) {
 }
 
 func TestRemoteServiceIsShortOnlyIfItsCandidatesAreKnown(t *testing.T) {
-	unchecked := cluster.ServiceState{State: services.State{Reason: services.Reason{Code: services.CodeNotChecked}}}
-	failed := cluster.ServiceState{State: services.State{Fitness: services.Out}}
+	unchecked := cluster.ServiceState{Code: services.CodeNotChecked}
+	failed := cluster.ServiceState{Fitness: services.Out}
 	for name, tt := range map[string]struct {
 		change func(*fixture)
 		short  bool

@@ -60,9 +60,9 @@ func newSteering(t *testing.T) *Steering {
 	node := &view.Node{Clock: timing.At(time.Unix(1e9, 0)), Model: m}
 	node.Cluster.Certainty = cluster.Settled
 	node.Published.Services = map[string]cluster.ServiceState{}
-	node.Cluster.Nodes = []cluster.NodeView{{Node: cluster.Node{Name: "peer", Site: "b"}, Liveness: cluster.Alive}}
+	node.Cluster.Nodes = []cluster.NodeView{{Name: "peer", Site: "b", Liveness: cluster.Alive}}
 	for _, each := range m.Services {
-		node.Published.Services[each.Name] = cluster.ServiceState{State: services.State{Fitness: services.Ready}}
+		node.Published.Services[each.Name] = cluster.ServiceState{Fitness: services.Ready}
 	}
 	s := New(node)
 	s.Configure()

@@ -60,7 +60,7 @@ dns:
 		node.Published.Services = map[string]cluster.ServiceState{"web": {State: services.State{Fitness: services.Ready}}}
 		for _, peer := range cfg.NodeNames() {
 			if peer != self {
-				node.Cluster.Nodes = append(node.Cluster.Nodes, cluster.NodeView{Node: cluster.Node{Name: peer, Site: peer}, Liveness: cluster.Alive})
+				node.Cluster.Nodes = append(node.Cluster.Nodes, cluster.NodeView{Name: peer, Site: peer, Liveness: cluster.Alive})
 			}
 		}
 		s := New(node)

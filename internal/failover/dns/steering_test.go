@@ -32,7 +32,7 @@ func TestJournalOfOneTableIsBounded(t *testing.T) {
 }
 
 func TestOtherSiteHasClients(t *testing.T) {
-	serving := cluster.ServiceState{State: services.State{Fitness: services.Ready, Announcing: true, Young: true}, Places: 1}
+	serving := cluster.ServiceState{Fitness: services.Ready, Announcing: true, Young: true, Places: 1}
 	for name, tt := range map[string]struct {
 		site                       string
 		state                      cluster.ServiceState
@@ -47,7 +47,7 @@ func TestOtherSiteHasClients(t *testing.T) {
 		s := New(&view.Node{Model: &model.Model{Self: config.Node{Name: "self", Site: "a"}}})
 		s.roles = map[string]role{"atm": {companions: map[string]bool{"atm": true}, siteLocal: tt.siteLocal}}
 		s.node.Cluster.Nodes = []cluster.NodeView{{
-			Node: cluster.Node{Name: "peer", Site: tt.site}, Liveness: cluster.Alive,
+			Name: "peer", Site: tt.site, Liveness: cluster.Alive,
 			State: &cluster.State{Services: map[string]cluster.ServiceState{"atm": tt.state}},
 		}}
 		if got := s.OtherSiteHasClients("atm", services.Trial, tt.coldStart); got != tt.want {

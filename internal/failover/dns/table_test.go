@@ -38,7 +38,7 @@ func TestRemovingTheSectionTurnsSteeringOff(t *testing.T) {
 
 func TestOnlySiteLocalServiceLooksAtOtherSites(t *testing.T) {
 	s := newSteering(t)
-	serving := cluster.ServiceState{State: services.State{Fitness: services.Ready, Announcing: true}, Places: 1}
+	serving := cluster.ServiceState{Fitness: services.Ready, Announcing: true, Places: 1}
 	s.node.Cluster.Nodes[0].State = &cluster.State{Services: map[string]cluster.ServiceState{"web-b": serving, "both": serving}}
 	for service, want := range map[string]bool{"web-a": true, "both": false, "extra": false} {
 		if got := s.OtherSiteHasClients(service, services.Ready, true); got != want {
@@ -181,7 +181,7 @@ func TestJournalIsInTheOrderOfTheNames(t *testing.T) {
 	after := siteStates{}
 	node := new(view.Node)
 	var want, got []string
-	for _, name := range strings.Fields("a b c d e f g h i j") {
+	for name := range strings.FieldsSeq("a b c d e f g h i j") {
 		before[name] = map[string]policy.Health{"x": {State: policy.Normal}}
 		after[name] = map[string]policy.Health{"x": {State: policy.Down}}
 		want = append(want, name+"@x")

@@ -85,7 +85,7 @@ func newRig(t *testing.T, text, self string) *rig {
 	for _, n := range m.Nodes {
 		state := &cluster.State{Services: map[string]cluster.ServiceState{}}
 		node.Cluster.Nodes = append(node.Cluster.Nodes,
-			cluster.NodeView{Node: cluster.Node{Name: n.Name, Site: n.Site}, Liveness: cluster.Alive, State: state})
+			cluster.NodeView{Name: n.Name, Site: n.Site, Liveness: cluster.Alive, State: state})
 		if n.Name == self {
 			node.Published = *state
 		}
@@ -166,15 +166,15 @@ func replicated(s *spec) cluster.Intent {
 func endOf(id string) cluster.Intent { return (&spec{ID: id}).endIntent("bob", "stopped") }
 
 func standby() cluster.ServiceState {
-	return cluster.ServiceState{State: services.State{Fitness: services.Ready}}
+	return cluster.ServiceState{Fitness: services.Ready}
 }
 
 func active() cluster.ServiceState {
-	return cluster.ServiceState{State: services.State{Fitness: services.Ready, Announcing: true}, Places: 1}
+	return cluster.ServiceState{Fitness: services.Ready, Announcing: true, Places: 1}
 }
 
 func drilled() cluster.ServiceState {
-	return cluster.ServiceState{State: services.State{Fitness: services.Out, Reason: services.Reason{Code: services.CodeDrill}}}
+	return cluster.ServiceState{Fitness: services.Out, Code: services.CodeDrill}
 }
 
 // probing adds the nodes that answer the path probes of atm's VIP.

@@ -96,7 +96,7 @@ func TestRotationNamesTheStandbysThatItCannotTest(t *testing.T) {
 		"down":    func(p *Planner) { changeStandby(p, false, healthy) },
 		"blocked": func(p *Planner) { changeStandby(p, true, services.State{Fitness: services.Ready, Blocked: true}) },
 		"stepped-down": func(p *Planner) {
-			changeStandby(p, true, services.State{Fitness: services.Stuck, Reason: services.Reason{Code: services.CodeSteppedDown}})
+			changeStandby(p, true, services.State{Fitness: services.Stuck, Code: services.CodeSteppedDown})
 		},
 		"drained": func(p *Planner) {
 			p.Inputs.Intents = []services.Intent{{Kind: services.Drain, Node: "a2", Clock: 1}}
@@ -124,7 +124,7 @@ func TestRotationNamesTheStandbysThatItCannotTest(t *testing.T) {
 
 func TestRotationTestsAStandbyInItsHoldDown(t *testing.T) {
 	p := newPlanner(t, routed)
-	changeStandby(p, true, services.State{Fitness: services.Trial, Reason: services.Reason{Code: services.CodeFailback}})
+	changeStandby(p, true, services.State{Fitness: services.Trial, Code: services.CodeFailback})
 	if got := runAndStore(t, p, control.DrillNext, ""); got != "[atm to a2 pos to a2] [] open: 0" {
 		t.Error(got)
 	}

@@ -29,9 +29,9 @@ services:
 		t.Fatal(err)
 	}
 	peer := func(name string, code services.Code) cluster.NodeView {
-		state := cluster.ServiceState{State: services.State{Announcing: true, Reason: services.Reason{Code: code}}, Places: 1}
+		state := cluster.ServiceState{Announcing: true, Code: code, Places: 1}
 		return cluster.NodeView{
-			Node: cluster.Node{Name: name, Site: m.Self.Site}, Liveness: cluster.Alive,
+			Name: name, Site: m.Self.Site, Liveness: cluster.Alive,
 			State: &cluster.State{Services: map[string]cluster.ServiceState{"atm": state}},
 		}
 	}

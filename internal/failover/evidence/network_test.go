@@ -79,7 +79,7 @@ func TestWhereAnAnsweredVIPShowsThatProbesPass(t *testing.T) {
 		got := slices.DeleteFunc([]string{"a2", "b1"}, func(name string) bool {
 			s.net.ApplyPeerProbe(pathprobe.Target{Kind: pathprobe.ToNode, Node: name}, pathprobe.Result{Nodes: []string{name}})
 			state := &cluster.State{Capabilities: []string{cluster.CapabilityPathProbes}}
-			return !s.canProbe(&cluster.NodeView{Node: cluster.Node{Name: name}, State: state}, vip)
+			return !s.canProbe(&cluster.NodeView{Name: name, State: state}, vip)
 		})
 		if diff := cmp.Diff(want, got); diff != "" {
 			t.Errorf("%s: %s", keys, diff)

@@ -121,7 +121,7 @@ func newWorld(t *testing.T, m *model.Model) *world {
 	}
 	for _, name := range []string{"a2", "a3", "b1", "b2"} {
 		node.Cluster.Nodes = append(node.Cluster.Nodes, cluster.NodeView{
-			Node: cluster.Node{Name: name, Site: name[:1]}, Liveness: cluster.Alive, Synced: true,
+			Name: name, Site: name[:1], Liveness: cluster.Alive, Synced: true,
 			State: &cluster.State{
 				Digest: m.Digest, Capabilities: []string{cluster.CapabilityPathProbes},
 				Services: map[string]cluster.ServiceState{"atm": {State: services.State{Fitness: services.Ready}}},

@@ -51,7 +51,7 @@ func newFixture() *fixture {
 	for _, name := range []string{"self", "a", "b"} {
 		cfg.Nodes = append(cfg.Nodes, config.Node{Name: name})
 		node.Model.Nodes = append(node.Model.Nodes, services.Node{Name: name})
-		node.Cluster.Nodes = append(node.Cluster.Nodes, cluster.NodeView{Node: cluster.Node{Name: name}, Liveness: cluster.Alive})
+		node.Cluster.Nodes = append(node.Cluster.Nodes, cluster.NodeView{Name: name, Liveness: cluster.Alive})
 	}
 	for _, name := range []string{"r1", "r2"} {
 		node.Model.Routers = append(node.Model.Routers, &model.Router{Place: name, Conf: config.Router{Families: []string{"ipv4", "ipv6"}}})
@@ -99,7 +99,7 @@ func unconfirmed() announce.Place                 { return announce.Place{State:
 func filtered() announce.Place                    { return announce.Place{State: announce.Refused, Why: "filtered"} }
 
 func active(fitness services.Fitness) cluster.ServiceState {
-	return cluster.ServiceState{State: services.State{Fitness: fitness, Announcing: true}, Places: 1}
+	return cluster.ServiceState{Fitness: fitness, Announcing: true, Places: 1}
 }
 
 func expect[T any](t *testing.T, what string, got, want T, options ...cmp.Option) {

@@ -34,7 +34,7 @@ func TestTimeoutIsShorterWhileAnActiveNodeStops(t *testing.T) {
 	stopping := active(services.Drained)
 	stopping.Code = services.CodeStopping
 	f.says("a", active(services.Ready))
-	f.says("b", cluster.ServiceState{State: services.State{Reason: stopping.Reason}})
+	f.says("b", cluster.ServiceState{Reason: stopping.Reason})
 	expect(t, "a standby stops", f.Timers.Timeout(), handoverTimeout)
 	f.says("b", stopping)
 	expect(t, "an active peer stops", f.Timers.Timeout(), 2*time.Second)

@@ -67,7 +67,7 @@ func (s *Wait) WithholdFitness(state *services.State) {
 		return
 	}
 	why := "waiting for " + cmp.Or(s.awaited, "the earlier nodes") + " to be reloaded and to check the service"
-	*state = services.State{Fitness: services.Unknown, Reason: services.Reason{Code: services.CodeSettling, Evidence: why}}
+	*state = services.State{Fitness: services.Unknown, Code: services.CodeSettling, Evidence: why}
 }
 
 // Advance runs after an election, and ends this node's wait for the earlier nodes of a new service's takeover order when there

@@ -10,7 +10,7 @@ import (
 )
 
 func inHoldDown(code services.Code) cluster.ServiceState {
-	return cluster.ServiceState{State: services.State{Fitness: services.Trial, Reason: services.Reason{Code: code}, Soon: true}}
+	return cluster.ServiceState{Fitness: services.Trial, Code: code, Soon: true}
 }
 
 // evaluate runs an election between two updates, as the engine does.
@@ -42,7 +42,7 @@ func newSpare(t *testing.T, near cluster.ServiceState) *fixture {
 func TestSpareWaitsOnlyForANodeThatIsReturning(t *testing.T) {
 	blocked := inHoldDown(services.CodeFailback)
 	blocked.Blocked = true
-	failed := cluster.ServiceState{State: services.State{Fitness: services.Out}}
+	failed := cluster.ServiceState{Fitness: services.Out}
 	for name, tt := range map[string]struct {
 		near cluster.ServiceState
 		want services.Fitness
@@ -117,7 +117,7 @@ func TestWaitFollowsTheConfiguredDelay(t *testing.T) {
 func TestCircumstancesOfTheWait(t *testing.T) {
 	mainNode := func(liveness cluster.Liveness, since time.Duration) func(*fixture) {
 		return func(f *fixture) {
-			f.says("near", cluster.ServiceState{State: services.State{Fitness: services.Out}})
+			f.says("near", cluster.ServiceState{Fitness: services.Out})
 			f.v.Node.Peer("near").Liveness = liveness
 			f.v.Node.Peer("near").Since = f.v.Now.Add(-since)
 		}

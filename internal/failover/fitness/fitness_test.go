@@ -56,7 +56,7 @@ func newFixture(t *testing.T, service string) *fixture {
 	node := &view.Node{Clock: timing.At(time.Unix(1e9, 0)), Model: &model.Model{Config: cfg, Self: cfg.Nodes[1], Nodes: cfg.DecisionNodes()}}
 	node.Cluster.Certainty = cluster.Settled
 	for _, n := range node.Model.Nodes {
-		peer := cluster.NodeView{Node: cluster.Node{Name: n.Name, Site: n.Site}, Liveness: cluster.Alive}
+		peer := cluster.NodeView{Name: n.Name, Site: n.Site, Liveness: cluster.Alive}
 		node.Cluster.Nodes = append(node.Cluster.Nodes, peer)
 	}
 	conf, _ := cfg.Service(service)
@@ -107,7 +107,7 @@ func (f *fixture) update(in Input) grade {
 }
 
 func active(fitness services.Fitness) cluster.ServiceState {
-	return cluster.ServiceState{State: services.State{Fitness: fitness, Announcing: true, Term: 1}, Places: 1}
+	return cluster.ServiceState{Fitness: fitness, Announcing: true, Term: 1, Places: 1}
 }
 
 func expect[T any](t *testing.T, what string, got, want T) {
@@ -349,7 +349,7 @@ func TestFailingReloadDrainsUntilTheRouteIsWithdrawn(t *testing.T) {
 	f := newReady(t, "atm")
 	f.ExpectFailure("refused")
 	want := services.State{
-		Fitness: services.Drained, Reason: services.Reason{Code: services.CodeCheckDown, Evidence: "fails with the new configuration: refused"},
+		Fitness: services.Drained, Code: services.CodeCheckDown, Evidence: "fails with the new configuration: refused",
 	}
 	expect(t, "still healthy", f.Update(&Input{}), want)
 	f.observe(services.HealthDown, services.CodeCheckDown)

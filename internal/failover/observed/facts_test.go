@@ -30,7 +30,7 @@ services: [{name: atm, vips: [10.255.0.10/32], order: [self, %[1]s], via: [kerne
 			t.Fatal(err)
 		}
 		v.Model = node.Model.Services[0]
-		node.Cluster.Nodes = []cluster.NodeView{{Node: cluster.Node{Name: peer}}}
+		node.Cluster.Nodes = []cluster.NodeView{{Name: peer}}
 		net.Configure()
 		s.Configure(nil)
 		net.ApplyPeerProbe(pathprobe.Target{Kind: pathprobe.ToNode, Node: peer}, pathprobe.Result{Lost: true})

@@ -50,7 +50,7 @@ type port struct {
 // result is needed exactly when the active node has failed.
 func (p *port) observe(finding cluster.StandbyFinding) {
 	dropped := p.wasBlocked || (p.Blocked && p.Finding == cluster.StandbyDrops)
-	*p = port{PortTest: cluster.PortTest{ServicePort: p.ServicePort, Finding: finding}}
+	*p = port{ServicePort: p.ServicePort, Finding: finding}
 	p.Blocked = dropped && finding == cluster.StandbyDrops
 	p.wasBlocked = dropped && (finding == NoPeer || finding == Lost || finding == NoUplink)
 }

@@ -34,7 +34,7 @@ func newFixture(peers ...cluster.ServiceState) *fixture {
 	node := &view.Node{Clock: timing.At(time.Unix(1e9, 0)), Model: &model.Model{Self: config.Node{Name: "self"}}}
 	for i, state := range peers {
 		node.Cluster.Nodes = append(node.Cluster.Nodes, cluster.NodeView{
-			Node: cluster.Node{Name: string(rune('a' + i))}, Liveness: cluster.Alive,
+			Name: string(rune('a' + i)), Liveness: cluster.Alive,
 			State: &cluster.State{Services: map[string]cluster.ServiceState{"atm": state}},
 		})
 	}
@@ -53,7 +53,7 @@ func (f *fixture) finds(finding cluster.StandbyFinding) bool {
 
 func standby(finding cluster.StandbyFinding) cluster.ServiceState {
 	readiness := &cluster.Readiness{Ports: []cluster.PortTest{{Finding: finding}}}
-	return cluster.ServiceState{State: services.State{Fitness: services.Ready}, Readiness: readiness}
+	return cluster.ServiceState{Fitness: services.Ready, Readiness: readiness}
 }
 
 // active returns an active node, whose clients fail at some ports.

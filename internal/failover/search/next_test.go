@@ -52,7 +52,7 @@ var (
 type change func(*Input)
 
 func input(changes ...change) *Input {
-	in := &Input{LossTime: lossTime, Evidence: Evidence{SettledAt: start}}
+	in := &Input{LossTime: lossTime, SettledAt: start}
 	for _, c := range changes {
 		c(in)
 	}
@@ -86,7 +86,7 @@ func unreached(in *Input) {
 func peer(p Peer) change { return func(in *Input) { in.Peers = append(in.Peers, p) } }
 
 func failedPeer(ports int, earlier bool) change {
-	return peer(Peer{Attempt: cluster.Attempt{Tried: true, Served: ports}, SteppedDown: true, Earlier: earlier})
+	return peer(Peer{Tried: true, Served: ports, SteppedDown: true, Earlier: earlier})
 }
 
 var (
@@ -251,12 +251,12 @@ func TestFirstChange(t *testing.T) {
 		"… until nobody is served":       {states["FS"].with(harmful), input(nobody), result{"next round", round}},
 		"no backup beside an active one": {states["FB"], input(onlyOthers, peer(Peer{ActiveHere: true})), result{"withdraw", 0}},
 		"the better backup returns": {
-			states["FB"], input(onlyOthers, triedSitePeer(Peer{Attempt: cluster.Attempt{Served: 2}})), result{"withdraw", 0},
+			states["FB"], input(onlyOthers, triedSitePeer(Peer{Served: 2})), result{"withdraw", 0},
 		},
 		"of equal backups the first does": {states["FS"], input(onlyOthers, triedSitePeer(Peer{Earlier: true})), result{"next round", round}},
 		"… unless one is there":           {states["FS"], input(onlyOthers, triedSitePeer(Peer{Announces: true})), result{"next round", round}},
 		"… which stays": {
-			states["FB"], input(onlyOthers, triedSitePeer(Peer{Attempt: cluster.Attempt{Served: 1}, Earlier: true})), result{"next round", round},
+			states["FB"], input(onlyOthers, triedSitePeer(Peer{Served: 1, Earlier: true})), result{"next round", round},
 		},
 		"the first candidate is the last resort": {states["L"], input(nobody, failedPeer(0, true)), result{"yield", 0}},
 		"a move that has changed nothing stays":  {states["L"], input(nobody, serves(1), failedPeer(1, true)), result{}},
@@ -264,13 +264,13 @@ func TestFirstChange(t *testing.T) {
 			states["L"], input(nobody, serves(1), failedPeer(2, true), peer(Peer{SteppedDown: true})), result{},
 		},
 		"all yield to the attempt without a route": {
-			states["D"], input(served, peer(Peer{Attempt: cluster.Attempt{Uncovers: true}})), result{"yield", 0},
+			states["D"], input(served, peer(Peer{Uncovers: true})), result{"yield", 0},
 		},
 		"rounds back off":       {states["L"].with(inRound(2)), input(nobody), result{"next round", 4 * round}},
 		"… up to a limit":       {states["L"].with(inRound(99)), input(nobody), result{"next round", timing.MaxRoundBackoff}},
 		"… and differ by place": {states["L"], input(nobody, second), result{"next round", round + 2*lossTime}},
 		"a peer's round is joined": {
-			states["FS"], input(nobody, peer(Peer{Attempt: cluster.Attempt{Round: 1}})), result{"next round", 0},
+			states["FS"], input(nobody, peer(Peer{Round: 1})), result{"next round", 0},
 		},
 		"earlier nodes retry first": {
 			states["D"], input(nobody, peer(Peer{SteppedDown: true, Earlier: true})), result{"retry", timing.Turn},
@@ -321,7 +321,7 @@ func TestFirstChange(t *testing.T) {
 
 func TestFailureThatFollowsCountsAgainstNone(t *testing.T) {
 	lastResort := peer(Peer{Name: "b", Attempt: triedOnce, SteppedDown: true, Announces: true})
-	betterLastResort := peer(Peer{Name: "b", Attempt: cluster.Attempt{Tried: true, Served: 1}, SteppedDown: true, Announces: true})
+	betterLastResort := peer(Peer{Name: "b", Tried: true, Served: 1, SteppedDown: true, Announces: true})
 	active := peer(Peer{Name: "b", Fit: true, Announces: true})
 	lost := []cluster.ServicePort{{Port: 443}}
 	losesPorts := peer(Peer{Name: "b", Fit: true, Announces: true, LostPorts: lost})

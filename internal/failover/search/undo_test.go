@@ -23,7 +23,7 @@ services: [{name: atm, vips: [10.255.0.10/32], via: [kernel], check: {type: tcp,
 	if err != nil {
 		t.Fatal(err)
 	}
-	failed := services.State{Fitness: services.Stuck, Reason: services.Reason{Code: services.CodeSteppedDown}, Term: 2}
+	failed := services.State{Fitness: services.Stuck, Code: services.CodeSteppedDown, Term: 2}
 	ready := services.State{Fitness: services.Ready, Term: 2}
 	for name, tt := range map[string]struct {
 		from                       string
@@ -43,7 +43,7 @@ services: [{name: atm, vips: [10.255.0.10/32], via: [kernel], check: {type: tcp,
 		"ends when it leaves the files": {from: "removed", state: failed},
 	} {
 		peer := cluster.NodeView{
-			Node: cluster.Node{Name: "next"}, Liveness: cluster.Alive,
+			Name: "next", Liveness: cluster.Alive,
 			State: &cluster.State{Services: map[string]cluster.ServiceState{"atm": {State: tt.state}}},
 		}
 		if tt.dead {

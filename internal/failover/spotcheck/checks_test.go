@@ -88,8 +88,8 @@ func repeat(times int, phases ...phase) (all []phase) {
 }
 
 func TestVerdicts(t *testing.T) {
-	tcp := Gap{Target: Target{Port: clientwatch.Port{Number: 443}}}
-	udp := Gap{Target: Target{Port: clientwatch.Port{Number: 53, UDP: true}}}
+	tcp := Gap{Port: clientwatch.Port{Number: 443}}
+	udp := Gap{Port: clientwatch.Port{Number: 53, UDP: true}}
 	lost := Gap{Target: tcp.Target, ProbesLost: true}
 	served := counts{Completed: 1}
 	dropped := counts{Failed: 1, Ignored: true}
@@ -181,7 +181,7 @@ func TestOutageOfABusyPortBeginsAtItsLastSuccess(t *testing.T) {
 		"a quiet port": {4, 4},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := newRig(Gap{Target: Target{Port: clientwatch.Port{Number: 443}}})
+			r := newRig(Gap{Port: clientwatch.Port{Number: 443}})
 			r.run([]phase{{10, 1, counts{Completed: 10}}, {tt.pause, 1, counts{}}, {10, 1, counts{Failed: 10, Ignored: true}}})
 			if got := r.Published(); len(got) != 1 || !got[0].IsOutage() || got[0].Seconds != tt.wantSeconds {
 				t.Errorf("got %+v, want an outage that had lasted for %v s when it was found", got, tt.wantSeconds)
@@ -191,7 +191,7 @@ func TestOutageOfABusyPortBeginsAtItsLastSuccess(t *testing.T) {
 }
 
 func TestNextNodeKnowsThatOnlyProbesAreDropped(t *testing.T) {
-	r := newRig(Gap{Target: Target{Port: clientwatch.Port{Number: 443}}, ProbesLost: true})
+	r := newRig(Gap{Port: clientwatch.Port{Number: 443}, ProbesLost: true})
 	r.TrackProbes(r.gap.VIP, Probes{Lost: true, Refuted: true}, r.now)
 	if got := r.run([]phase{{length: 60}}); len(got) > 0 {
 		t.Errorf("verdicts %v, want none without clients", got)
@@ -201,7 +201,7 @@ func TestNextNodeKnowsThatOnlyProbesAreDropped(t *testing.T) {
 // A move discards the reports of a loss for a moment. After a longer gap the loss is a new one, and the wait for clients begins again.
 func TestLossAfterALongGapIsNew(t *testing.T) {
 	for gap, want := range map[time.Duration][]string{lossMemory: {"cut-off"}, lossMemory + time.Second: {}} {
-		r := newRig(Gap{Target: Target{Port: clientwatch.Port{Number: 443}}, ProbesLost: true})
+		r := newRig(Gap{Port: clientwatch.Port{Number: 443}, ProbesLost: true})
 		r.TrackProbes(r.gap.VIP, Probes{}, r.now)
 		r.now = r.now.Add(gap)
 		r.TrackProbes(r.gap.VIP, Probes{Lost: true}, r.now)
@@ -212,7 +212,7 @@ func TestLossAfterALongGapIsNew(t *testing.T) {
 }
 
 func TestSuccessesBeforeALossDoNotCount(t *testing.T) {
-	r := newRig(Gap{Target: Target{Port: clientwatch.Port{Number: 443}}})
+	r := newRig(Gap{Port: clientwatch.Port{Number: 443}})
 	r.run([]phase{{5, 1, counts{Completed: 1}}})
 	r.gap.ProbesLost = true
 	r.update()
@@ -222,7 +222,7 @@ func TestSuccessesBeforeALossDoNotCount(t *testing.T) {
 }
 
 func TestServedClientsCostFewElectionsAndNoGossip(t *testing.T) {
-	r := newRig(Gap{Target: Target{Port: clientwatch.Port{Number: 53, UDP: true}}})
+	r := newRig(Gap{Port: clientwatch.Port{Number: 53, UDP: true}})
 	r.run([]phase{{60, 1, counts{Completed: 100}}})
 	before := r.Published()[0]
 	r.updates = 0

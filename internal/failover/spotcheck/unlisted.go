@@ -62,7 +62,7 @@ func (u *Unlisted) TrackUse(clock *timing.Clock, vip netip.Prefix, own, ofPeers 
 // Gaps returns a gap for each port that has a listener or is in use, in ascending order.
 func (u *Unlisted) Gaps(vip netip.Prefix) (gaps []Gap) {
 	gapAt := func(number uint16) Gap {
-		return Gap{Target: Target{VIP: vip, Port: clientwatch.Port{Number: number}}, Unlisted: true}
+		return Gap{VIP: vip, Port: clientwatch.Port{Number: number}, Unlisted: true}
 	}
 	for number := range u.used {
 		gaps = append(gaps, gapAt(number))

@@ -13,7 +13,7 @@ import (
 func TestDroppedClientsOfUnlistedPort(t *testing.T) {
 	address := netip.MustParsePrefix("10.255.0.10/32")
 	key := clientwatch.Port{Number: 443}
-	servedByPeer := []cluster.SpotCheck{{ClientEvidence: cluster.ClientEvidence{VIP: address, Port: 443, Verdict: cluster.ClientsServed}}}
+	servedByPeer := []cluster.SpotCheck{{VIP: address, Port: 443, Verdict: cluster.ClientsServed}}
 	for name, tt := range map[string]struct {
 		listeners []Listener
 		ofPeers   []cluster.SpotCheck

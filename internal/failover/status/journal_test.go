@@ -61,7 +61,7 @@ func TestNodeChanged(t *testing.T) {
 		tt.want.Time = epoch()
 		tt.want.Kind = "node"
 		tt.want.Subject = "peer"
-		peer := cluster.NodeView{Node: cluster.Node{Name: "peer"}, Liveness: tt.liveness, Since: epoch(), Silent: tt.silent}
+		peer := cluster.NodeView{Name: "peer", Liveness: tt.liveness, Since: epoch(), Silent: tt.silent}
 		expect(t, name, NodeChanged(peer), tt.want)
 	}
 }

@@ -63,7 +63,7 @@ func TestTooFew(t *testing.T) {
 	alarm := func(code, detail string, drill bool) *control.Alarm {
 		return &control.Alarm{
 			Code: code, What: "atm", Service: "atm", Since: epoch(), Detail: detail + ": self: failed (down)", Drill: drill,
-			AlarmFields: control.AlarmFields{InvolvedNodes: []string{"self"}},
+			InvolvedNodes: []string{"self"},
 		}
 	}
 	outage := alarm(control.AlarmNoHolder, "no router has a route of any node", false)

@@ -26,7 +26,7 @@ func newService() *Service {
 		name := nodes[i].Name
 		site := nodes[i].Site
 		n.Model.Nodes = append(n.Model.Nodes, services.Node{Name: name, Site: site})
-		n.Cluster.Nodes = append(n.Cluster.Nodes, cluster.NodeView{Node: cluster.Node{Name: name, Site: site}, Liveness: cluster.Alive})
+		n.Cluster.Nodes = append(n.Cluster.Nodes, cluster.NodeView{Name: name, Site: site, Liveness: cluster.Alive})
 	}
 	return &Service{Node: n, Name: "atm", Model: &model.Service{Name: "atm", Conf: &config.Service{Via: []string{model.ViaBGP}}}}
 }
@@ -156,7 +156,7 @@ func TestServiceWithoutVIPsUsesNoBackend(t *testing.T) {
 
 func TestOnlyLiveNodesWithAnExportedRouteCount(t *testing.T) {
 	s := newService()
-	active := cluster.ServiceState{State: services.State{Announcing: true}, Places: 1}
+	active := cluster.ServiceState{Announcing: true, Places: 1}
 	state := cluster.State{Services: map[string]cluster.ServiceState{"atm": active}}
 	expect(t, "announcers at first", names(s.Announcers()), nil)
 	expect(t, "exporters at first", s.Exporters(), nil)
