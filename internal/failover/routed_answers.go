@@ -10,7 +10,7 @@ import (
 )
 
 // This file chooses the routed answers: what this node's prober tells the nodes that gossip does not reach, in its
-// answers to their path probes. The rules in lost_gossip.go read the answers of the other nodes.
+// answers to their path probes. The rules in package serving read the answers of the other nodes.
 //
 // Capability: lost gossip.
 

@@ -13,7 +13,7 @@
 //  1. judgePeerRoutes: is each peer's route in the routers? (hints.go, silent_host.go)
 //  2. judgeSYNProxy: do the ports' answers prove anything? (listeners.go)
 //  3. judgeVIP: for each VIP, does a loss count, is it confirmed or contradicted, and is the VIP unreachable? (loss.go)
-//  4. countLosses: does any node find the service unreachable, now or again and again? (loss.go, flapping*.go, attempts.go)
+//  4. countLosses: does any node find the service unreachable, now or again and again? (loss.go, flapping.go, package tried)
 //  5. judgeGateway, judgeLAN: do the routers of this LAN explain a loss? (gateway.go, stalled_router.go)
 //  6. isFiltered: for each VIP, is the loss only a filter against probes? (probe_filter.go)
 //  7. judgePartialLoss: do some flows fail while others pass, and is this node the cause? (partial_loss.go)

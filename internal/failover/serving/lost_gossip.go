@@ -9,7 +9,7 @@ import (
 )
 
 // This file has the rules for an unheard node: a node that runs, but that gossip does not reach. This node learns about an unheard node
-// only from probes, and from the routed answers to those probes (see routed_answers.go).
+// only from probes, and from the routed answers to those probes (see package failover).
 //
 // Capability: lost gossip.
 
