@@ -47,6 +47,7 @@ services:
 		s := NewAnalyser(v, observed.NewNetwork(node))
 		vip := v.VIPs()[0]
 		s.Configure(nil)
+		s.TrackPeers()
 		s.path(vip).Nodes = []string{"old"}
 		s.facts.Peer("first").ExportedSince = v.Now.Add(-tt.first)
 		s.facts.Peer("last").ExportedSince = v.Now.Add(-tt.last)
