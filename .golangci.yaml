@@ -101,14 +101,14 @@ linters:
           files: ["${config-path}/internal/config/model/**"]
           deny:
             - {pkg: rhid/cluster, desc: "the model is a configuration as one node runs it; what others say is state"}
-            - {pkg: rhid/internal/api/control, desc: "the model holds no state and reports nothing; internal/report does"}
+            - {pkg: rhid/internal/api/control, desc: "the model holds no state and reports nothing; internal/monitoring/report does"}
             - {pkg: rhid/internal/daemon, desc: "the daemon runs a model, not the other way round"}
-            - {pkg: rhid/internal/report, desc: "the model holds no state and reports nothing; internal/report does"}
+            - {pkg: rhid/internal/monitoring/report, desc: "the model holds no state and reports nothing; internal/monitoring/report does"}
         failover:
           files: ["${config-path}/internal/failover/**", "!$test"]
           deny:
             - {pkg: rhid/announce/, desc: "the engine imports no backend; internal/daemon turns their state into events"}
-            - {pkg: rhid/internal/report, desc: "report reads the engine's state, not the other way round"}
+            - {pkg: rhid/internal/monitoring/report, desc: "report reads the engine's state, not the other way round"}
             - {pkg: rhid/internal/sys/state, desc: "the engine does no I/O; it returns effects"}
             - {pkg: net$, desc: "the engine does no I/O; it returns effects"}
             - {pkg: os, desc: "the engine does no I/O; it returns effects"}
@@ -128,32 +128,32 @@ linters:
           deny:
             - {pkg: rhid/internal/failover, desc: "the account reads what was observed, so that no rule about moves can silence a page"}
         report:
-          files: ["${config-path}/internal/report/**"]
+          files: ["${config-path}/internal/monitoring/report/**"]
           deny:
             - {pkg: rhid/internal/daemon, desc: "report says what a snapshot holds; it never asks the loop"}
             - {pkg: log/slog, desc: "report makes sentences; the daemon's journal writes them"}
             - {pkg: os, desc: "report is pure: the same snapshot gives the same words"}
         journal:
-          files: ["${config-path}/internal/audit/journal/**"]
+          files: ["${config-path}/internal/monitoring/audit/journal/**"]
           deny:
             - {pkg: rhid/internal/daemon, desc: "the journal is given events, and can be read without a daemon"}
             - {pkg: rhid/internal/config, desc: "the journal is told its bounds, and can be read without a configuration"}
-            - {pkg: rhid/cluster, desc: "internal/audit/replication brings what other nodes say"}
+            - {pkg: rhid/cluster, desc: "internal/monitoring/audit/replication brings what other nodes say"}
         recording:
-          files: ["${config-path}/internal/audit/recording/**"]
+          files: ["${config-path}/internal/monitoring/audit/recording/**"]
           deny:
-            - {pkg: rhid/internal/audit/replication, desc: "a node records the same, whether or not it has peers"}
+            - {pkg: rhid/internal/monitoring/audit/replication, desc: "a node records the same, whether or not it has peers"}
         replication:
-          files: ["${config-path}/internal/audit/replication/**"]
+          files: ["${config-path}/internal/monitoring/audit/replication/**"]
           deny:
-            - {pkg: rhid/internal/audit/recording, desc: "records are copied as they are, whatever wrote them"}
+            - {pkg: rhid/internal/monitoring/audit/recording, desc: "records are copied as they are, whatever wrote them"}
         notify:
-          files: ["${config-path}/internal/audit/notify/**"]
+          files: ["${config-path}/internal/monitoring/audit/notify/**"]
           deny:
             - {pkg: rhid/internal/daemon, desc: "what is told is in the journal"}
             - {pkg: rhid/cluster, desc: "internal/daemon says which host tells"}
         alarm:
-          files: ["${config-path}/internal/alarm/**", "!$test"]
+          files: ["${config-path}/internal/api/alarm/**", "!$test"]
           deny:
             - {pkg: rhid/, desc: "every package may read the catalogue, so it knows none of them"}
             - {pkg: net, desc: "the catalogue does no I/O"}
@@ -162,7 +162,7 @@ linters:
           files: ["${config-path}/internal/api/**", "!$test"]
           deny:
             - {pkg: rhid/internal/failover, desc: "the API's types lie below the engine, which imports them"}
-            - {pkg: rhid/internal/report, desc: "the reports lie above the engine, and fill the API's types"}
+            - {pkg: rhid/internal/monitoring/report, desc: "the reports lie above the engine, and fill the API's types"}
         control:
           files: ["${config-path}/internal/api/control/**", "!$test"]
           deny:
@@ -172,12 +172,12 @@ linters:
           deny:
             - {pkg: rhid/internal/daemon, desc: "controlhttp holds no state and knows no daemon; it asks through an interface of its own"}
         web:
-          files: ["${config-path}/internal/web/**", "!$test"]
+          files: ["${config-path}/internal/monitoring/web/**", "!$test"]
           deny:
             - {pkg: rhid/internal/daemon, desc: "web holds no state and knows no daemon; it asks through an interface of its own"}
             - {pkg: rhid/internal/config, desc: "web is told who may ask; internal/daemon reads that from the files"}
         setup:
-          files: ["${config-path}/internal/setup/**"]
+          files: ["${config-path}/internal/operate/setup/**"]
           deny:
             - {pkg: rhid/internal/cli, desc: "setup returns the text of files; flags, prompts and output belong to the commands"}
         daemon-is-on-top:
@@ -208,9 +208,9 @@ linters:
           deny:
             - {pkg: github.com/osrg/gobgp, desc: "its traps are dealt with in one place: announce/bgp"}
         netlink:
-          files: ["!${config-path}/announce/kernel/**", "!${config-path}/announce/forward/**", "!${config-path}/checks/host/**", "!${config-path}/checks/tcpwatch/**", "!${config-path}/internal/pathprobe/**", "!${config-path}/internal/standbyprobe/**", "!${config-path}/internal/gateways/**", "!${config-path}/internal/sys/conntrack/**", "!${config-path}/internal/sys/hostnet/**", "!${config-path}/internal/sys/kerneltable/**", "!${config-path}/internal/sys/nft/**", "!${config-path}/internal/sys/nlattr/**", "!${config-path}/internal/sys/ruleset/**", "!${config-path}/internal/sys/sockets/**", "!${config-path}/internal/sys/vrf/**", "!${config-path}/internal/rollout/rehearsal/**", "!${config-path}/internal/doctor/**", "!${config-path}/internal/shadow/host.go", "!${config-path}/internal/cli/demo/namespaces.go", "!${config-path}/internal/test/**"]
+          files: ["!${config-path}/announce/kernel/**", "!${config-path}/announce/forward/**", "!${config-path}/checks/host/**", "!${config-path}/checks/tcpwatch/**", "!${config-path}/internal/observe/pathprobe/**", "!${config-path}/internal/observe/standbyprobe/**", "!${config-path}/announce/gateways/**", "!${config-path}/internal/sys/conntrack/**", "!${config-path}/internal/sys/hostnet/**", "!${config-path}/internal/sys/kerneltable/**", "!${config-path}/internal/sys/nft/**", "!${config-path}/internal/sys/nlattr/**", "!${config-path}/internal/sys/ruleset/**", "!${config-path}/internal/sys/sockets/**", "!${config-path}/internal/sys/vrf/**", "!${config-path}/internal/operate/rollout/rehearsal/**", "!${config-path}/internal/operate/doctor/**", "!${config-path}/internal/daemon/shadow/host.go", "!${config-path}/internal/cli/demo/namespaces.go", "!${config-path}/internal/test/**"]
           deny:
-            - {pkg: github.com/vishvananda/netlink, desc: "the kernel's tables are changed in one place, announce/kernel (and by the bench), and looked at by checks/host, internal/doctor and internal/shadow"}
+            - {pkg: github.com/vishvananda/netlink, desc: "the kernel's tables are changed in one place, announce/kernel (and by the bench), and looked at by checks/host, internal/operate/doctor and internal/daemon/shadow"}
             - {pkg: github.com/vishvananda/netns, desc: "the kernel's tables are changed in one place: announce/kernel (and by the bench)"}
         yaml:
           files: ["!${config-path}/internal/config/*.go", "!${config-path}/internal/config/strict/**", "!${config-path}/internal/test/compat/**", "!${config-path}/internal/test/imports/**"]
@@ -220,7 +220,7 @@ linters:
             - {pkg: gopkg.in/yaml, desc: "YAML is read in one place, strictly and with positions: internal/config"}
             - {pkg: sigs.k8s.io/yaml, desc: "YAML is read in one place, strictly and with positions: internal/config"}
         gosnmp:
-          files: ["!${config-path}/internal/audit/notify/**", "!${config-path}/checks/probe/**"]
+          files: ["!${config-path}/internal/monitoring/audit/notify/**", "!${config-path}/checks/probe/**"]
           deny:
             - {pkg: github.com/gosnmp/gosnmp, desc: "only notifications and the utilisation check speak SNMP"}
         memberlist:
@@ -228,9 +228,9 @@ linters:
           deny:
             - {pkg: github.com/hashicorp/memberlist, desc: "its traps are dealt with in one place: cluster"}
         prometheus:
-          files: ["!${config-path}/internal/web/**"]
+          files: ["!${config-path}/internal/monitoring/web/**"]
           deny:
-            - {pkg: github.com/prometheus, desc: "metrics are made of a snapshot at each scrape, in internal/web; nothing else counts for them"}
+            - {pkg: github.com/prometheus, desc: "metrics are made of a snapshot at each scrape, in internal/monitoring/web; nothing else counts for them"}
         cobra:
           files: ["!${config-path}/internal/cli/*.go"]
           deny:
@@ -376,7 +376,7 @@ linters:
         text: never touch the network
       # Unseeded values that tests do not depend on: nonces and identifiers, free ports and addresses,
       # jitter that is tested against its bounds, and the keys of hash tables that others can fill.
-      - path: ^(announce/forward/(tables|selftest|selftest_inbound)|checks/probe/(dns|iso8583)|cluster/(request|internal/replication/sync)|internal/pathprobe/(flow|fresh_flows|prober|sample|service))\.go$
+      - path: ^(announce/forward/(tables|selftest|selftest_inbound)|checks/probe/(dns|iso8583)|cluster/(request|internal/replication/sync)|internal/observe/pathprobe/(flow|fresh_flows|prober|sample|service))\.go$
         linters: [forbidigo]
         text: unseeded randomness
       - path: ^(announce/bfd/socket|internal/cli/demo/loopback|internal/test/compat/cluster_test)\.go$
@@ -385,11 +385,11 @@ linters:
       - path: ^(announce/bfd/speaker|announce/bgp/timers|checks/schedule)\.go$
         linters: [forbidigo]
         text: unseeded randomness
-      - path: ^internal/(clientwatch/(tap|tracker)|dns/latency/tracker(_test)?|dns/server/ratelimit|shadow/host)\.go$
+      - path: ^internal/(observe/clientwatch/(tap|tracker)|dns/latency/tracker(_test)?|dns/server/ratelimit|daemon/shadow/host)\.go$
         linters: [forbidigo]
         text: unseeded randomness
       # The process id as a name, or to recognise the main thread.
-      - path: (_test\.go$|^internal/test/|^checks/host/execgroup\.go$|^internal/audit/notify/syslog\.go$)
+      - path: (_test\.go$|^internal/test/|^checks/host/execgroup\.go$|^internal/monitoring/audit/notify/syslog\.go$)
         linters: [forbidigo]
         text: the process id differs
       # A table filled in where it stands is data, not state. An empty map or

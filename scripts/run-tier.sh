@@ -26,7 +26,7 @@ of() { grep -E "_($1)_integration_test\.go\$" <<<"$all" || true; }
 side_by_side() { grep -vE '_(alone|week|compat|release|measure)_integration_test\.go$' <<<"$all"; }
 routing_packages='^\./(announce|internal/test/(lab|e2e/(announcing|bfd|bgp|migration|ospf|routed|routertext|wan)))/'
 alone_routing_packages=$routing_packages'|^\./internal/test/e2e/(planned|routers)/'
-alone_clients_packages='^\./internal/(clientwatch|test/e2e/(clients|workloads))/'
+alone_clients_packages='^\./internal/(observe/clientwatch|test/e2e/(clients|workloads))/'
 # Most tests of these install the package.
 installing_packages='^\./(packaging|internal/test/e2e/(deployment|manual|proxy|rollout))(/|$)'
 names() { xargs -r grep -ohE '^func Test[A-Z][A-Za-z0-9_]*\(t ' | sed -E 's/^func (.*)\(t /\1/' | sort -u; }

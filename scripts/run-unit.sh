@@ -14,7 +14,7 @@ shift
 
 # The race detector makes these up to ten times slower. They compute in one goroutine, test
 # a separate process, or repeat the same concurrent code in many scenes.
-without_race='^rhid/(cluster|services|packaging|internal/(config|failover|report|setup/routerconf|test/compat|test/doclinks|test/rulepage|test/sim)(/.*)?)$'
+without_race='^rhid/(cluster|services|packaging|internal/(config|failover|monitoring/report|operate/setup/routerconf|test/compat|test/doclinks|test/rulepage|test/sim)(/.*)?)$'
 # Of the last kind, these scenes run with it too.
 cluster_scenes='ColdStartSettlesAtOnce|DeathAndRestart|QuickRestart|Leave|NodeAddedAndRemoved|Partition|Stall|IntentIsEverywhere'
 cluster_scenes+='|RotateKey|Ask|ConcurrentRequestsAreLimited|GapInDeltasIsRepairedInOneRoundTrip|PublishNotifiesOnce|BusyPeerIsNotDeclaredDead'
@@ -42,7 +42,7 @@ tested() { "${GO:-go}" list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPat
 case $mode in
 fast)
 	# The longest come first, so that they do not run alone at the end.
-	run -short -skip "^($generated)\$" ./cluster ./internal/{rollout,daemon} ./internal/test/{sim,compat} \
+	run -short -skip "^($generated)\$" ./cluster ./internal/{operate/rollout,daemon} ./internal/test/{sim,compat} \
 		$(tested | grep -v "$whole_daemons")
 	;;
 slow)

@@ -18,7 +18,7 @@ package=internal/test/e2e/hosts
 mapfile -t cases < <(grep -hoP '^func TestKernel\K\w+' "$package"/kernels*_test.go | grep -E "${CASES:-.}")
 # The client watch depends on how the kernel delivers datagrams, so one of its own tests runs too.
 if [[ OneWayPort =~ ${CASES:-.} ]]; then
-	"${GO:-go}" test -c -tags integration -vet=off -o "$work/clientwatch.test" ./internal/clientwatch
+	"${GO:-go}" test -c -tags integration -vet=off -o "$work/clientwatch.test" ./internal/observe/clientwatch
 	cases+=(OneWayPort)
 fi
 

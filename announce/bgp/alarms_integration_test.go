@@ -7,7 +7,7 @@ import (
 
 	"rhid/announce/bgp"
 	"rhid/internal/config/model" //nolint:depguard // only to word the alarms of real sessions
-	"rhid/internal/report"
+	"rhid/internal/monitoring/report"
 )
 
 func init() {

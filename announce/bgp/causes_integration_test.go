@@ -14,7 +14,7 @@ import (
 	"rhid/announce"
 )
 
-// AlarmsOf returns the sessions' alarms by name. It is injected, because internal/report imports this package.
+// AlarmsOf returns the sessions' alarms by name. It is injected, because internal/monitoring/report imports this package.
 var AlarmsOf func([]NeighbourStatus) map[string]string //nolint:gochecknoglobals // set once
 
 // cause is a misconfiguration of one session, with the expected diagnosis. frr and bird are the router's faulty

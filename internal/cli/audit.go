@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"rhid/internal/api/control"
-	"rhid/internal/audit/journal"
+	"rhid/internal/monitoring/audit/journal"
 	"rhid/internal/sys/duration"
 )
 

@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"rhid/internal/api/control"
-	"rhid/internal/audit/journal"
+	"rhid/internal/monitoring/audit/journal"
 )
 
 // AvailabilityReport is what rhid audit availability prints.

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"rhid/internal/api/control"
-	"rhid/internal/audit/journal"
+	"rhid/internal/monitoring/audit/journal"
 )
 
 // printAudit prints the active nodes, the outages and the records. It streams them, because they may be the whole journal.

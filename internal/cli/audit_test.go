@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"rhid/internal/api/control"
-	"rhid/internal/audit/journal"
+	"rhid/internal/monitoring/audit/journal"
 )
 
 const forgedLine = "CHG1\nFORGED line"

@@ -9,10 +9,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"rhid/announce/forward"
+	"rhid/announce/gateways"
 	"rhid/announce/kernel"
 	"rhid/internal/config"
-	"rhid/internal/gateways"
-	"rhid/internal/standbyprobe"
+	"rhid/internal/observe/standbyprobe"
 	"rhid/internal/sys/owned"
 )
 

@@ -16,7 +16,7 @@ import (
 	"rhid/internal/config"
 	"rhid/internal/config/model"
 	"rhid/internal/daemon"
-	"rhid/internal/setup/routerconf"
+	"rhid/internal/operate/setup/routerconf"
 	"rhid/internal/sys/prose"
 	"rhid/internal/sys/textfile"
 )

@@ -13,8 +13,8 @@ import (
 	"strings"
 	"testing"
 
-	"rhid/internal/audit/notify"
 	"rhid/internal/config"
+	"rhid/internal/monitoring/audit/notify"
 )
 
 // block is a code block of a page: fenced and labelled, or indented shell commands.

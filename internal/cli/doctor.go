@@ -17,7 +17,7 @@ import (
 	"rhid/internal/config"
 	"rhid/internal/config/model"
 	"rhid/internal/daemon"
-	"rhid/internal/doctor"
+	"rhid/internal/operate/doctor"
 )
 
 // examination is one run of `rhid doctor`.

@@ -9,10 +9,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"rhid/internal/audit/journal"
 	"rhid/internal/config"
 	"rhid/internal/daemon"
-	"rhid/internal/doctor/bundle"
+	"rhid/internal/monitoring/audit/journal"
+	"rhid/internal/operate/doctor/bundle"
 )
 
 // Limits of the journal records in a support bundle.

@@ -8,7 +8,7 @@ import (
 
 	"rhid/internal/api/control"
 	"rhid/internal/config"
-	"rhid/internal/doctor"
+	"rhid/internal/operate/doctor"
 )
 
 func TestDoctorCountsEachFaultOnce(t *testing.T) {

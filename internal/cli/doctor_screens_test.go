@@ -12,10 +12,10 @@ import (
 
 	gocmp "github.com/google/go-cmp/cmp"
 
-	"rhid/internal/alarm"
+	"rhid/internal/api/alarm"
 	"rhid/internal/api/control"
 	"rhid/internal/config"
-	"rhid/internal/doctor"
+	"rhid/internal/operate/doctor"
 )
 
 const twoSites = `cluster: {key_file: /var/lib/rhid/gossip.keys}

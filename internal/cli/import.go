@@ -10,9 +10,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"rhid/internal/config"
-	"rhid/internal/setup/importer"
-	"rhid/internal/setup/routerconf"
-	"rhid/internal/setup/starter"
+	"rhid/internal/operate/setup/importer"
+	"rhid/internal/operate/setup/routerconf"
+	"rhid/internal/operate/setup/starter"
 )
 
 func newImportCmd() *cobra.Command {

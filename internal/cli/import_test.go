@@ -11,7 +11,7 @@ import (
 	"rhid/internal/config"
 )
 
-const importSample = "../setup/importer/testdata/keepalived/lb-1/keepalived.conf"
+const importSample = "../operate/setup/importer/testdata/keepalived/lb-1/keepalived.conf"
 
 func runImport(args string) (stdout, stderr string, status int) {
 	var out, errs bytes.Buffer
@@ -20,7 +20,7 @@ func runImport(args string) (stdout, stderr string, status int) {
 }
 
 func TestImportPassesConfigCheck(t *testing.T) {
-	stdout, stderr, status := runImport("keepalived " + importSample + " ../setup/importer/testdata/keepalived/lb-2/keepalived.conf " +
+	stdout, stderr, status := runImport("keepalived " + importSample + " ../operate/setup/importer/testdata/keepalived/lb-2/keepalived.conf " +
 		"--node lb-1=10.1.0.11 --node lb-2=10.1.0.12 --router 10.1.0.1 --router-asn 65000 --asn 65010 --port 443")
 	const warning = "warning: With the checks of web, rhid will not notice a proxy that hangs"
 	onlyWarns := strings.HasPrefix(stderr, warning) && !strings.Contains(stderr, "needs editing")
@@ -107,7 +107,7 @@ func TestSlipsInFlagsAreExplained(t *testing.T) {
 
 func TestImportWritesAndPrintsTheLinesForHAProxy(t *testing.T) {
 	const line = "\n    stats socket /run/haproxy-rhid.sock user rhid mode 600 level user\n"
-	const args = "keepalived " + importSample + " --haproxy-config ../setup/importer/testdata/haproxy/debian.cfg " +
+	const args = "keepalived " + importSample + " --haproxy-config ../operate/setup/importer/testdata/haproxy/debian.cfg " +
 		"--node lb-1=10.1.0.11 --node lb-2=10.1.0.12 --router 10.1.0.1 --router-asn 65000 --asn 65010"
 	stdout, stderr, status := runImport(args)
 	if err := validateConfig(t, stdout); status != 0 || err != nil || !strings.Contains(stderr, line) || strings.Contains(stdout, "s3cr3t") {

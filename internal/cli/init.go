@@ -13,9 +13,9 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"rhid/internal/doctor"
-	"rhid/internal/setup/routerconf"
-	"rhid/internal/setup/starter"
+	"rhid/internal/operate/doctor"
+	"rhid/internal/operate/setup/routerconf"
+	"rhid/internal/operate/setup/starter"
 	"rhid/internal/sys/prose"
 )
 

@@ -13,7 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"rhid/internal/config"
-	"rhid/internal/setup/routerconf"
+	"rhid/internal/operate/setup/routerconf"
 )
 
 const (

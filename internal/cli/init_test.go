@@ -14,7 +14,7 @@ import (
 
 	"rhid/cluster"
 	"rhid/internal/config"
-	"rhid/internal/setup/routerconf"
+	"rhid/internal/operate/setup/routerconf"
 )
 
 const initFlags = "--node lb-1=10.1.0.11 --node lb-2=10.1.0.12 --router 10.1.0.1 --router-asn 65000 --asn 65010 " +

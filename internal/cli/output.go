@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/text/width"
 
-	"rhid/internal/report"
+	"rhid/internal/monitoring/report"
 )
 
 func printJSON(w io.Writer, v any) error {

@@ -10,7 +10,7 @@ import (
 
 	"rhid/internal/config"
 	"rhid/internal/dns/steering"
-	"rhid/internal/doctor"
+	"rhid/internal/operate/doctor"
 	"rhid/services"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"rhid/internal/setup/hostprep"
+	"rhid/internal/operate/setup/hostprep"
 )
 
 func newPrepareHostCmd() *cobra.Command {

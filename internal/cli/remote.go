@@ -14,8 +14,8 @@ import (
 	"golang.org/x/term"
 
 	"rhid/internal/config"
-	"rhid/internal/rollout"
-	"rhid/internal/setup/starter"
+	"rhid/internal/operate/rollout"
+	"rhid/internal/operate/setup/starter"
 	"rhid/internal/sys/shellwords"
 	"rhid/internal/sys/textfile"
 )

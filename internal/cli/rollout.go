@@ -16,8 +16,8 @@ import (
 	"rhid/internal/api/control"
 	"rhid/internal/config"
 	"rhid/internal/daemon"
-	"rhid/internal/rollout"
-	"rhid/internal/setup/routerconf"
+	"rhid/internal/operate/rollout"
+	"rhid/internal/operate/setup/routerconf"
 )
 
 // The agent runs as root, so it keeps its state outside the directory that the daemon can write.

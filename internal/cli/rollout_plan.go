@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"rhid/internal/rollout"
+	"rhid/internal/operate/rollout"
 	"rhid/internal/sys/prose"
 	"rhid/services"
 )

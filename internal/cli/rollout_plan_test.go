@@ -8,8 +8,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"rhid/internal/config"
-	"rhid/internal/rollout"
-	"rhid/internal/setup/routerconf"
+	"rhid/internal/operate/rollout"
+	"rhid/internal/operate/setup/routerconf"
 )
 
 func TestRemovalsWithoutATerminal(t *testing.T) {

@@ -10,8 +10,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"rhid/internal/config"
-	"rhid/internal/rollout"
-	"rhid/internal/setup/routerconf"
+	"rhid/internal/operate/rollout"
+	"rhid/internal/operate/setup/routerconf"
 )
 
 // routerChange is what a rollout means for the routers of one way of announcing.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"rhid/internal/alarm"
+	"rhid/internal/api/alarm"
 	"rhid/internal/api/control"
 )
 

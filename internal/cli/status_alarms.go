@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"rhid/internal/alarm"
+	"rhid/internal/api/alarm"
 	"rhid/internal/api/control"
 	"rhid/internal/sys/prose"
 )

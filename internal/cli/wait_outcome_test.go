@@ -14,7 +14,7 @@ import (
 	"rhid/internal/api/control"
 	"rhid/internal/api/controlhttp"
 	"rhid/internal/config"
-	"rhid/internal/doctor"
+	"rhid/internal/operate/doctor"
 	"rhid/services"
 )
 

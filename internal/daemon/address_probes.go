@@ -3,9 +3,9 @@ package daemon
 import (
 	"context"
 
-	"rhid/internal/addressprobe"
 	"rhid/internal/config/model"
-	"rhid/internal/pathprobe"
+	"rhid/internal/observe/addressprobe"
+	"rhid/internal/observe/pathprobe"
 )
 
 // addressesFile stores failover.Effects.DNSAddresses.

@@ -13,8 +13,8 @@ import (
 	"rhid/cluster"
 	"rhid/internal/api/control"
 	"rhid/internal/failover/override"
-	"rhid/internal/peers"
-	"rhid/internal/report"
+	"rhid/internal/monitoring/peers"
+	"rhid/internal/monitoring/report"
 	"rhid/internal/sys/conncount"
 )
 

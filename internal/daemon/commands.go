@@ -14,9 +14,9 @@ import (
 	"rhid/cluster"
 	"rhid/internal/api/control"
 	"rhid/internal/api/controlhttp"
-	"rhid/internal/audit/replication"
 	"rhid/internal/failover/drill"
 	"rhid/internal/failover/override"
+	"rhid/internal/monitoring/audit/replication"
 	"rhid/services"
 )
 

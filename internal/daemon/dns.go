@@ -13,7 +13,7 @@ import (
 	"rhid/internal/dns/feed"
 	"rhid/internal/dns/policy"
 	"rhid/internal/failover"
-	"rhid/internal/report"
+	"rhid/internal/monitoring/report"
 	"rhid/internal/sys/state"
 )
 

@@ -11,8 +11,8 @@ import (
 	"rhid/cluster"
 	"rhid/internal/api/control"
 	"rhid/internal/config/model"
-	"rhid/internal/doctor"
-	"rhid/internal/report"
+	"rhid/internal/monitoring/report"
+	"rhid/internal/operate/doctor"
 )
 
 // askDoctor is the subject of the request that makes a peer examine its host.

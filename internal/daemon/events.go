@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"rhid/internal/api/control"
-	"rhid/internal/audit/journal"
-	"rhid/internal/audit/recording"
+	"rhid/internal/monitoring/audit/journal"
+	"rhid/internal/monitoring/audit/recording"
 )
 
 // eventsSize is how many events are kept for `rhid events`. A thousand services that fail at once produce several

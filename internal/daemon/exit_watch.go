@@ -6,7 +6,7 @@ import (
 
 	"rhid/internal/config"
 	"rhid/internal/config/model"
-	"rhid/internal/doctor"
+	"rhid/internal/operate/doctor"
 )
 
 // askUnwatched is the subject of the request for the services whose watch_exit has no effect on a node.

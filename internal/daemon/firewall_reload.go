@@ -1,6 +1,6 @@
 package daemon
 
-import "rhid/internal/clientwatch"
+import "rhid/internal/observe/clientwatch"
 
 // excusedClients leaves out the connection attempts that a reload of the host's firewall has dropped. Those clients
 // repeat their SYN and connect a moment later, whereas a move would reset all the others.

@@ -13,7 +13,7 @@ import (
 	"rhid/internal/config"
 	"rhid/internal/config/model"
 	"rhid/internal/failover"
-	"rhid/internal/report"
+	"rhid/internal/monitoring/report"
 	"rhid/internal/sys/async"
 	"rhid/internal/sys/beat"
 )

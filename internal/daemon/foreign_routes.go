@@ -9,7 +9,7 @@ import (
 	"rhid/announce/bgp"
 	"rhid/internal/config/model"
 	"rhid/internal/failover"
-	"rhid/internal/report"
+	"rhid/internal/monitoring/report"
 )
 
 // foreignRoutes are routes from outside the cluster that overlap a VIP. They raise alarms, but cause no failover.

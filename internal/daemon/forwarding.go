@@ -10,7 +10,7 @@ import (
 	"rhid/announce/forward"
 	"rhid/internal/failover"
 	"rhid/internal/failover/retention"
-	"rhid/internal/report"
+	"rhid/internal/monitoring/report"
 )
 
 // chainsFile stores failover.Effects.Chains.

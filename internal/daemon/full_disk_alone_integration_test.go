@@ -18,7 +18,7 @@ import (
 
 	"rhid/checks"
 	"rhid/internal/api/control"
-	"rhid/internal/audit/journal"
+	"rhid/internal/monitoring/audit/journal"
 )
 
 // The journal's disk is full, 10,000 events arrive per second, a webhook hangs and syslog is unreachable. A withdrawal

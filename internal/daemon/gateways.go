@@ -4,8 +4,8 @@ import (
 	"net/netip"
 
 	"rhid/announce/bgp"
-	"rhid/internal/gateways"
-	"rhid/internal/report"
+	"rhid/announce/gateways"
+	"rhid/internal/monitoring/report"
 )
 
 // trackGateways passes the sessions on for bgp.track_gateways.

@@ -3,7 +3,7 @@ package daemon
 import (
 	"rhid/announce/kernel"
 	"rhid/internal/failover"
-	"rhid/internal/lanwatch"
+	"rhid/internal/observe/lanwatch"
 )
 
 // configureLANWatch gives the watch the current VIPs, and returns their first signs. No election may run without them, or a node could

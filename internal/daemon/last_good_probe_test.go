@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"rhid/internal/audit/journal"
+	"rhid/internal/monitoring/audit/journal"
 )
 
 // The audit dates an outage midway between two health checks, so it may miss half of their interval and no more.

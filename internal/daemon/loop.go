@@ -12,7 +12,6 @@ import (
 	"rhid/checks"
 	"rhid/cluster"
 	"rhid/internal/api/control"
-	"rhid/internal/audit/recording"
 	"rhid/internal/config/model"
 	"rhid/internal/failover"
 	"rhid/internal/failover/dns"
@@ -20,7 +19,8 @@ import (
 	"rhid/internal/failover/observed"
 	"rhid/internal/failover/retention"
 	"rhid/internal/failover/search"
-	"rhid/internal/report"
+	"rhid/internal/monitoring/audit/recording"
+	"rhid/internal/monitoring/report"
 	"rhid/internal/sys/state"
 	"rhid/services"
 )

@@ -16,8 +16,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"rhid/internal/audit/journal"
-	"rhid/internal/audit/notify"
+	"rhid/internal/monitoring/audit/journal"
+	"rhid/internal/monitoring/audit/notify"
 )
 
 // append adds to a node's configuration.

@@ -8,12 +8,12 @@ import (
 	"time"
 
 	"rhid/internal/api/control"
-	"rhid/internal/audit/journal"
-	"rhid/internal/audit/notify"
-	"rhid/internal/audit/replication"
 	"rhid/internal/config"
 	"rhid/internal/config/model"
-	"rhid/internal/peers"
+	"rhid/internal/monitoring/audit/journal"
+	"rhid/internal/monitoring/audit/notify"
+	"rhid/internal/monitoring/audit/replication"
+	"rhid/internal/monitoring/peers"
 	"rhid/internal/sys/beat"
 	"rhid/internal/sys/state"
 )

@@ -10,8 +10,8 @@ import (
 	"rhid/cluster"
 	"rhid/internal/failover"
 	"rhid/internal/failover/observed"
-	"rhid/internal/report"
-	"rhid/internal/standbyprobe"
+	"rhid/internal/monitoring/report"
+	"rhid/internal/observe/standbyprobe"
 )
 
 // changeSignals receive a value when a backend's state changes. Those of absent backends are nil.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"rhid/internal/api/control"
-	"rhid/internal/audit/journal"
+	"rhid/internal/monitoring/audit/journal"
 	"rhid/internal/sys/async"
 )
 

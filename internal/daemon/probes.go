@@ -4,10 +4,10 @@ import (
 	"context"
 	"net/netip"
 
-	"rhid/internal/clientwatch"
 	"rhid/internal/config/model"
 	"rhid/internal/failover"
-	"rhid/internal/pathprobe"
+	"rhid/internal/observe/clientwatch"
+	"rhid/internal/observe/pathprobe"
 )
 
 // pathsFile stores failover.Effects.OpenPaths.

@@ -9,8 +9,8 @@ import (
 
 	"rhid/internal/api/control"
 	"rhid/internal/config"
-	"rhid/internal/doctor"
-	"rhid/internal/report"
+	"rhid/internal/monitoring/report"
+	"rhid/internal/operate/doctor"
 	"rhid/services"
 )
 

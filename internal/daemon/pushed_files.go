@@ -4,8 +4,8 @@ import (
 	"context"
 	"encoding/json"
 
-	"rhid/internal/doctor"
-	"rhid/internal/rollout/pushed"
+	"rhid/internal/operate/doctor"
+	"rhid/internal/operate/rollout/pushed"
 )
 
 // askPushedFiles is the subject of the request for the state of the files that rhid-push-files has installed on a node.

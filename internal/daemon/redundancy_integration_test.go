@@ -14,7 +14,7 @@ import (
 	"sync"
 	"testing"
 
-	"rhid/internal/audit/notify"
+	"rhid/internal/monitoring/audit/notify"
 )
 
 // alertLog is a webhook receiver.

@@ -10,11 +10,11 @@ import (
 
 	"rhid/cluster"
 	"rhid/internal/api/control"
-	"rhid/internal/audit/notify"
 	"rhid/internal/config"
 	"rhid/internal/config/model"
 	"rhid/internal/failover"
-	"rhid/internal/report"
+	"rhid/internal/monitoring/audit/notify"
+	"rhid/internal/monitoring/report"
 )
 
 var errReload = errors.New("the new configuration was refused, the old one stays active")

@@ -11,9 +11,9 @@ import (
 
 	"rhid/checks"
 	"rhid/internal/api/control"
-	"rhid/internal/audit/recording"
 	"rhid/internal/config"
 	"rhid/internal/config/model"
+	"rhid/internal/monitoring/audit/recording"
 )
 
 // reporting returns a daemon whose checks are not running. Services atm and web (in two parts) have a report check; pos has none.

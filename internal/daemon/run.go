@@ -12,10 +12,10 @@ import (
 
 	"rhid/cluster"
 	"rhid/internal/api/control"
-	"rhid/internal/audit/notify"
 	"rhid/internal/config"
 	"rhid/internal/config/model"
-	"rhid/internal/shadow"
+	"rhid/internal/daemon/shadow"
+	"rhid/internal/monitoring/audit/notify"
 	"rhid/internal/sys/beat"
 	"rhid/internal/sys/conncount"
 	"rhid/internal/sys/hostnet"

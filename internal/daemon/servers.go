@@ -7,7 +7,7 @@ import (
 
 	"rhid/internal/api/control"
 	"rhid/internal/config/model"
-	"rhid/internal/servers"
+	"rhid/internal/monitoring/servers"
 )
 
 // askServers is the subject of the request for a node's servers. Its text lists further addresses, separated by spaces.

@@ -15,9 +15,9 @@ import (
 	"rhid/cluster"
 	"rhid/internal/api/control"
 	"rhid/internal/config/model"
-	"rhid/internal/peers"
-	"rhid/internal/report"
-	"rhid/internal/shadow"
+	"rhid/internal/daemon/shadow"
+	"rhid/internal/monitoring/peers"
+	"rhid/internal/monitoring/report"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 	"rhid/checks"
 	"rhid/cluster"
 	"rhid/internal/api/control"
-	"rhid/internal/report"
+	"rhid/internal/monitoring/report"
 )
 
 // Snapshot collects the state of the event loop, the checks and the backends.

@@ -8,8 +8,8 @@ import (
 	"rhid/internal/config"
 	"rhid/internal/config/model"
 	"rhid/internal/failover/readiness"
-	"rhid/internal/pathprobe"
-	"rhid/internal/standbyprobe"
+	"rhid/internal/observe/pathprobe"
+	"rhid/internal/observe/standbyprobe"
 )
 
 // askStandbyProbes is the subject of a request for standby probes.

@@ -14,13 +14,13 @@ import (
 	"rhid/cluster"
 	"rhid/internal/api/control"
 	"rhid/internal/api/controlhttp"
-	"rhid/internal/audit/recording"
-	"rhid/internal/audit/replication"
 	"rhid/internal/config"
 	"rhid/internal/config/model"
-	"rhid/internal/peers"
-	"rhid/internal/report"
-	"rhid/internal/web"
+	"rhid/internal/monitoring/audit/recording"
+	"rhid/internal/monitoring/audit/replication"
+	"rhid/internal/monitoring/peers"
+	"rhid/internal/monitoring/report"
+	"rhid/internal/monitoring/web"
 )
 
 // start opens what can fail, before anything is announced. It returns a panic as an error, so that the caller can

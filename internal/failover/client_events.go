@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"rhid/internal/clientwatch"
 	"rhid/internal/failover/readiness"
 	"rhid/internal/failover/spotcheck"
+	"rhid/internal/observe/clientwatch"
 )
 
 // This file has the events that come from watching the clients, and from the standby probes.

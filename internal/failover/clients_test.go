@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"rhid/checks"
-	"rhid/internal/clientwatch"
+	"rhid/internal/observe/clientwatch"
 )
 
 func TestClientsTimeTheOutageOfACheckThatTimesOut(t *testing.T) {

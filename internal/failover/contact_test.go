@@ -10,7 +10,7 @@ import (
 	"rhid/cluster"
 	"rhid/internal/api/control"
 	"rhid/internal/failover/timing"
-	"rhid/internal/pathprobe"
+	"rhid/internal/observe/pathprobe"
 	"rhid/services"
 )
 

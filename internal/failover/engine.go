@@ -9,7 +9,6 @@ import (
 	"rhid/announce"
 	"rhid/cluster"
 	"rhid/internal/api/control"
-	"rhid/internal/clientwatch"
 	"rhid/internal/config/model"
 	"rhid/internal/dns/policy"
 	"rhid/internal/failover/brake"
@@ -24,7 +23,8 @@ import (
 	"rhid/internal/failover/status"
 	"rhid/internal/failover/timing"
 	"rhid/internal/failover/view"
-	"rhid/internal/pathprobe"
+	"rhid/internal/observe/clientwatch"
+	"rhid/internal/observe/pathprobe"
 )
 
 // Options are the inputs of an Engine that never change.

@@ -11,7 +11,7 @@ import (
 	"rhid/cluster"
 	"rhid/internal/failover/override"
 	"rhid/internal/failover/timing"
-	"rhid/internal/pathprobe"
+	"rhid/internal/observe/pathprobe"
 	"rhid/services"
 )
 

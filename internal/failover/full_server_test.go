@@ -6,8 +6,8 @@ import (
 
 	"rhid/checks"
 	"rhid/cluster"
-	"rhid/internal/clientwatch"
-	"rhid/internal/pathprobe"
+	"rhid/internal/observe/clientwatch"
+	"rhid/internal/observe/pathprobe"
 	"rhid/services"
 )
 

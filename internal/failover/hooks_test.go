@@ -10,7 +10,7 @@ import (
 	"rhid/internal/api/control"
 	"rhid/internal/failover/drill"
 	"rhid/internal/failover/override"
-	"rhid/internal/pathprobe"
+	"rhid/internal/observe/pathprobe"
 	"rhid/services"
 )
 

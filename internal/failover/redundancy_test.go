@@ -17,7 +17,7 @@ import (
 	"rhid/internal/config/model"
 	"rhid/internal/failover/status"
 	"rhid/internal/failover/timing"
-	"rhid/internal/report"
+	"rhid/internal/monitoring/report"
 	"rhid/services"
 )
 

@@ -10,7 +10,7 @@ import (
 	"rhid/internal/failover/alarms"
 	"rhid/internal/failover/downtime"
 	"rhid/internal/failover/observed"
-	"rhid/internal/pathprobe"
+	"rhid/internal/observe/pathprobe"
 )
 
 // This file has the last phase of an evaluation: the next probes, the alarms and the gossip. Nothing in it changes a route.

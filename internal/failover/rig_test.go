@@ -15,9 +15,9 @@ import (
 	"rhid/announce"
 	"rhid/checks"
 	"rhid/cluster"
-	"rhid/internal/clientwatch"
 	"rhid/internal/failover/timing"
-	"rhid/internal/pathprobe"
+	"rhid/internal/observe/clientwatch"
+	"rhid/internal/observe/pathprobe"
 	"rhid/services"
 )
 

@@ -9,11 +9,11 @@ import (
 
 	"rhid/checks"
 	"rhid/cluster"
-	"rhid/internal/clientwatch"
 	"rhid/internal/failover/override"
 	"rhid/internal/failover/search"
 	"rhid/internal/failover/timing"
-	"rhid/internal/pathprobe"
+	"rhid/internal/observe/clientwatch"
+	"rhid/internal/observe/pathprobe"
 	"rhid/services"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"rhid/internal/alarm"
+	"rhid/internal/api/alarm"
 )
 
 // Alarm is a condition that needs an operator's attention. Code decides by its fields; Detail and Advice are for people.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"rhid/internal/alarm"
+	"rhid/internal/api/alarm"
 )
 
 // Fault is a cause with all its alarms, as the screens list it.

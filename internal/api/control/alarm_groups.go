@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"rhid/internal/alarm"
+	"rhid/internal/api/alarm"
 )
 
 // AlarmGroup is one fault as an operator reads it: an alarm, or the same alarm on several nodes. Status, doctor, the

@@ -10,7 +10,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"rhid/internal/alarm"
+	"rhid/internal/api/alarm"
 )
 
 var update = flag.Bool("update", false, "write the generated parts of the manual again")

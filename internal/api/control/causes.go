@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"rhid/internal/alarm"
+	"rhid/internal/api/alarm"
 )
 
 // causeFinder indexes the alarms of a cluster.

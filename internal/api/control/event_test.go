@@ -12,7 +12,7 @@ import (
 func TestEventKindsAreCompleteAndDocumented(t *testing.T) {
 	checkParagraph(t, "reference/control.md", "Event kinds: ", EventKinds())
 	literal := regexp.MustCompile(`control\.Event\{[^}]*?Kind: "([a-z-]+)"`)
-	for _, dir := range []string{"../../report", "../../daemon", "../../failover"} {
+	for _, dir := range []string{"../../monitoring/report", "../../daemon", "../../failover"} {
 		err := filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
 			if err != nil || filepath.Ext(path) != ".go" || strings.HasSuffix(path, "_test.go") {
 				return err

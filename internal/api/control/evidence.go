@@ -6,7 +6,7 @@ import (
 	"net/netip"
 	"slices"
 
-	"rhid/internal/alarm"
+	"rhid/internal/api/alarm"
 )
 
 // Delivery says whether the clients of a service are served. Unlike ServiceState, it leaves the redundancy out.

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"strings"
 
-	"rhid/internal/alarm"
+	"rhid/internal/api/alarm"
 )
 
 // Upgrade fills in the fields that an alarm has only in its What, as in the journals of releases up to 0.5.0.

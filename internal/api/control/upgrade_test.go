@@ -6,7 +6,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"rhid/internal/alarm"
+	"rhid/internal/api/alarm"
 )
 
 func TestReleasedAlarmRecordsGetTheirFields(t *testing.T) {

@@ -21,7 +21,7 @@ import (
 var update = flag.Bool("update", false, "write the OpenAPI document again")
 
 // openAPI is what the HTTP listener serves as /static/openapi.json.
-const openAPI = "../../web/static/openapi.json"
+const openAPI = "../../monitoring/web/static/openapi.json"
 
 // queryParameter describes a parameter in the document.
 type queryParameter struct{ name, example, text string }

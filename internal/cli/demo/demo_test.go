@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"rhid/announce/bgp"
-	"rhid/internal/audit/journal"
+	"rhid/internal/monitoring/audit/journal"
 )
 
 func at(milliseconds int) time.Time { return time.UnixMilli(1e12 + int64(milliseconds)) }

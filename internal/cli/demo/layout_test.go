@@ -9,7 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"rhid/internal/config"
-	"rhid/internal/setup/starter"
+	"rhid/internal/operate/setup/starter"
 )
 
 // TestTimersAreThoseOfInit keeps the demo's claim true: only the fail-back delay and the damping differ from `rhid init`.

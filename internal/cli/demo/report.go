@@ -8,7 +8,7 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"rhid/internal/audit/journal"
+	"rhid/internal/monitoring/audit/journal"
 )
 
 // briefestOutage is the shortest outage that the report must have. A shorter one can lie between two probes.

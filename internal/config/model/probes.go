@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"rhid/internal/config"
-	"rhid/internal/pathprobe"
+	"rhid/internal/observe/pathprobe"
 )
 
 // ProbeSettings returns the targets of path probes. A VIP is probed through the routers that it is announced to.

@@ -16,7 +16,7 @@
 //     it journals an outage.
 //  4. The standby announces, which ends the shortage. [Recorder.TrackFailover] journals the failover on that node.
 //
-// The package internal/report makes the alarms from the times that are recorded here.
+// The package internal/monitoring/report makes the alarms from the times that are recorded here.
 package alarms
 
 import (

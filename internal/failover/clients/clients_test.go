@@ -9,9 +9,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"rhid/cluster"
-	"rhid/internal/clientwatch"
 	"rhid/internal/config"
 	"rhid/internal/failover/timing"
+	"rhid/internal/observe/clientwatch"
 )
 
 const lossTime = 2 * time.Second

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"rhid/internal/clientwatch"
 	"rhid/internal/failover/timing"
+	"rhid/internal/observe/clientwatch"
 )
 
 // This file records what the reports of package clientwatch have shown about the clients' packets, and when. The code here does not read

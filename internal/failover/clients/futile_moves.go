@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"rhid/cluster"
-	"rhid/internal/clientwatch"
+	"rhid/internal/observe/clientwatch"
 )
 
 // This file covers clients that fail at this node, but would fail at the next node too, so that moving the service would not help them.

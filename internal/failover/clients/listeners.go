@@ -1,6 +1,6 @@
 package clients
 
-import "rhid/internal/clientwatch"
+import "rhid/internal/observe/clientwatch"
 
 // This file covers ports on which nothing listens.
 //

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"rhid/cluster"
-	"rhid/internal/clientwatch"
 	"rhid/internal/failover/timing"
+	"rhid/internal/observe/clientwatch"
 )
 
 // This file says what failing clients mean while the probes of their port are lost. A filter that drops the probes also drops scanners

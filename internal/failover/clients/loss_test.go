@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"rhid/cluster"
-	"rhid/internal/clientwatch"
 	"rhid/internal/config"
 	"rhid/internal/failover/timing"
+	"rhid/internal/observe/clientwatch"
 )
 
 // phase is a time in which the same report comes at intervals, and a background report in between.

@@ -3,8 +3,8 @@ package clients
 import (
 	"time"
 
-	"rhid/internal/clientwatch"
 	"rhid/internal/failover/timing"
+	"rhid/internal/observe/clientwatch"
 )
 
 // This file records how regularly the clients of a port have succeeded, and notices when failures take the place of those successes.

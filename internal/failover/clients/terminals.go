@@ -3,8 +3,8 @@ package clients
 import (
 	"time"
 
-	"rhid/internal/clientwatch"
 	"rhid/internal/failover/timing"
+	"rhid/internal/observe/clientwatch"
 )
 
 // This file finds clients whose packets no longer reach this node while other clients are served. That matters if those clients are in a

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"rhid/internal/clientwatch"
+	"rhid/internal/observe/clientwatch"
 )
 
 func TestFellSilent(t *testing.T) {

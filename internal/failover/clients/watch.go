@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"rhid/cluster"
-	"rhid/internal/clientwatch"
 	"rhid/internal/config"
+	"rhid/internal/observe/clientwatch"
 )
 
 // Watch holds what this node has seen of one service's clients and listeners since it began to watch them. The zero value watches nothing.

@@ -3,7 +3,7 @@ package delivery
 import (
 	"slices"
 
-	"rhid/internal/alarm"
+	"rhid/internal/api/alarm"
 	"rhid/internal/api/control"
 	"rhid/internal/failover/flowloss"
 )

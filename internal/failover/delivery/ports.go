@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"rhid/cluster"
-	"rhid/internal/alarm"
+	"rhid/internal/api/alarm"
 	"rhid/internal/api/control"
 	"rhid/internal/config/model"
 	"rhid/internal/failover/flowloss"

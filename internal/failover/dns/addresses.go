@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"rhid/cluster"
-	"rhid/internal/addressprobe"
 	"rhid/internal/config"
 	"rhid/internal/dns/policy"
+	"rhid/internal/observe/addressprobe"
 )
 
 // This file turns this node's address probes into its report on the other sites' addresses. Package steering combines the reports of

@@ -7,9 +7,9 @@ import (
 
 	"rhid/checks"
 	"rhid/cluster"
-	"rhid/internal/addressprobe"
 	"rhid/internal/api/control"
 	"rhid/internal/failover/timing"
+	"rhid/internal/observe/addressprobe"
 )
 
 // probing is a node of twoSites that probes the address of www in site b.

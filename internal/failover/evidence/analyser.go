@@ -13,7 +13,7 @@ import (
 	"rhid/internal/failover/timing"
 	"rhid/internal/failover/tried"
 	"rhid/internal/failover/view"
-	"rhid/internal/pathprobe"
+	"rhid/internal/observe/pathprobe"
 	"rhid/services"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"rhid/cluster"
 	"rhid/internal/failover/handover"
-	"rhid/internal/pathprobe"
+	"rhid/internal/observe/pathprobe"
 )
 
 func TestPortsThatTheClientsAreAskedAbout(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 
 	"rhid/internal/failover/observed"
 	"rhid/internal/failover/timing"
-	"rhid/internal/pathprobe"
+	"rhid/internal/observe/pathprobe"
 )
 
 func TestLANIsInTrouble(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 	"rhid/internal/failover/observed"
 	"rhid/internal/failover/status"
 	"rhid/internal/failover/timing"
-	"rhid/internal/pathprobe"
+	"rhid/internal/observe/pathprobe"
 	"rhid/services"
 )
 

@@ -9,7 +9,7 @@ import (
 	"rhid/cluster"
 	"rhid/internal/failover/handover"
 	"rhid/internal/failover/timing"
-	"rhid/internal/pathprobe"
+	"rhid/internal/observe/pathprobe"
 	"rhid/services"
 )
 

@@ -7,7 +7,7 @@ import (
 	"rhid/cluster"
 	"rhid/internal/failover/observed"
 	"rhid/internal/failover/timing"
-	"rhid/internal/pathprobe"
+	"rhid/internal/observe/pathprobe"
 )
 
 // Nodes that lose each other's gossip still answer each other's path probes through the routers. Such a routed answer says two things about

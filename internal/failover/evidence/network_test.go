@@ -14,7 +14,7 @@ import (
 	"rhid/internal/failover/observed"
 	"rhid/internal/failover/timing"
 	"rhid/internal/failover/view"
-	"rhid/internal/pathprobe"
+	"rhid/internal/observe/pathprobe"
 )
 
 // twoSites returns the service atm as a1 sees it. Router r of site a has another address at each node.

@@ -11,7 +11,7 @@ import (
 	"rhid/internal/failover/search"
 	"rhid/internal/failover/timing"
 	"rhid/internal/failover/tried"
-	"rhid/internal/pathprobe"
+	"rhid/internal/observe/pathprobe"
 	"rhid/services"
 )
 

@@ -8,7 +8,7 @@ import (
 	"rhid/internal/failover/observed"
 	"rhid/internal/failover/takeover"
 	"rhid/internal/failover/timing"
-	"rhid/internal/pathprobe"
+	"rhid/internal/observe/pathprobe"
 	"rhid/services"
 )
 

@@ -18,7 +18,7 @@ import (
 	"rhid/internal/failover/status"
 	"rhid/internal/failover/timing"
 	"rhid/internal/failover/view"
-	"rhid/internal/pathprobe"
+	"rhid/internal/observe/pathprobe"
 	"rhid/services"
 )
 

@@ -11,7 +11,7 @@ import (
 	"rhid/cluster"
 	"rhid/internal/config/model"
 	"rhid/internal/failover/view"
-	"rhid/internal/pathprobe"
+	"rhid/internal/observe/pathprobe"
 	"rhid/services"
 )
 

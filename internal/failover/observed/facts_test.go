@@ -8,7 +8,7 @@ import (
 	"rhid/internal/config"
 	"rhid/internal/config/model"
 	"rhid/internal/failover/view"
-	"rhid/internal/pathprobe"
+	"rhid/internal/observe/pathprobe"
 )
 
 func TestRemovedNodesAreForgotten(t *testing.T) {

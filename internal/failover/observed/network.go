@@ -7,7 +7,7 @@ import (
 
 	"rhid/cluster"
 	"rhid/internal/failover/view"
-	"rhid/internal/pathprobe"
+	"rhid/internal/observe/pathprobe"
 )
 
 // Network has the facts that all services of a node share. When a fact changes in a way that can affect a service, Network asks the node to

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"rhid/cluster"
-	"rhid/internal/pathprobe"
+	"rhid/internal/observe/pathprobe"
 )
 
 // This file records this node's probes of one VIP.

@@ -4,7 +4,7 @@ import (
 	"net/netip"
 
 	"rhid/cluster"
-	"rhid/internal/pathprobe"
+	"rhid/internal/observe/pathprobe"
 )
 
 // A lost probe counts as evidence only if the same probe used to be answered. A node that starts during an outage has seen no answers

@@ -4,7 +4,7 @@ import (
 	"net/netip"
 	"time"
 
-	"rhid/internal/pathprobe"
+	"rhid/internal/observe/pathprobe"
 )
 
 // This file records whether this host has a way out of its LAN: a gateway that forwards, and the routes of its OSPF daemon.

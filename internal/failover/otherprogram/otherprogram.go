@@ -16,7 +16,7 @@ import (
 	"rhid/internal/failover/last"
 	"rhid/internal/failover/timing"
 	"rhid/internal/failover/view"
-	"rhid/internal/lanwatch"
+	"rhid/internal/observe/lanwatch"
 	"rhid/services"
 )
 

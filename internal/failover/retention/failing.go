@@ -11,8 +11,8 @@ import (
 
 	"rhid/cluster"
 	"rhid/internal/api/control"
-	"rhid/internal/clientwatch"
 	"rhid/internal/failover/timing"
+	"rhid/internal/observe/clientwatch"
 	"rhid/services"
 )
 

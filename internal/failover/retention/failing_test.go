@@ -7,7 +7,7 @@ import (
 
 	"rhid/announce"
 	"rhid/cluster"
-	"rhid/internal/clientwatch"
+	"rhid/internal/observe/clientwatch"
 	"rhid/services"
 )
 

@@ -7,8 +7,8 @@ import (
 
 	"rhid/announce"
 	"rhid/cluster"
-	"rhid/internal/clientwatch"
 	"rhid/internal/config"
+	"rhid/internal/observe/clientwatch"
 	"rhid/services"
 )
 

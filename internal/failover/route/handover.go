@@ -9,7 +9,7 @@ import (
 	"rhid/internal/failover/handover"
 	"rhid/internal/failover/rank"
 	"rhid/internal/failover/term"
-	"rhid/internal/pathprobe"
+	"rhid/internal/observe/pathprobe"
 	"rhid/services"
 )
 

@@ -5,11 +5,11 @@ import (
 	"slices"
 	"time"
 
-	"rhid/internal/clientwatch"
 	"rhid/internal/failover/clients"
 	"rhid/internal/failover/evidence"
 	"rhid/internal/failover/search"
 	"rhid/internal/failover/timing"
+	"rhid/internal/observe/clientwatch"
 )
 
 // This file checks whether a loss of probes affects the clients. A firewall can drop the probes while every client is served, so what the

@@ -8,9 +8,9 @@ import (
 
 	"rhid/cluster"
 	"rhid/internal/api/control"
-	"rhid/internal/clientwatch"
 	"rhid/internal/failover/fitness"
 	"rhid/internal/failover/search"
+	"rhid/internal/observe/clientwatch"
 	"rhid/services"
 )
 

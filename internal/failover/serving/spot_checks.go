@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"rhid/cluster"
-	"rhid/internal/clientwatch"
 	"rhid/internal/failover/clients"
 	"rhid/internal/failover/spotcheck"
+	"rhid/internal/observe/clientwatch"
 )
 
 // This file has the spot checks: the active node samples the clients' traffic at the ports that no service probe tests. Package spotcheck

@@ -10,7 +10,7 @@ import (
 	"rhid/internal/config/model"
 	"rhid/internal/failover/timing"
 	"rhid/internal/failover/view"
-	"rhid/internal/pathprobe"
+	"rhid/internal/observe/pathprobe"
 	"rhid/services"
 )
 

@@ -11,7 +11,7 @@ import (
 	"rhid/internal/api/control"
 	"rhid/internal/failover/status"
 	"rhid/internal/failover/timing"
-	"rhid/internal/pathprobe"
+	"rhid/internal/observe/pathprobe"
 	"rhid/services"
 )
 

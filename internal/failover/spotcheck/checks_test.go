@@ -8,8 +8,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"rhid/cluster"
-	"rhid/internal/clientwatch"
 	"rhid/internal/failover/timing"
+	"rhid/internal/observe/clientwatch"
 )
 
 type counts = clientwatch.PortReport

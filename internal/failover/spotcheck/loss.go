@@ -4,8 +4,8 @@ import (
 	"net/netip"
 	"time"
 
-	"rhid/internal/clientwatch"
 	"rhid/internal/failover/timing"
+	"rhid/internal/observe/clientwatch"
 )
 
 // loss is what is known about the lost probes of a VIP. Every candidate keeps this record, so that it outlasts a move. The next active node

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"rhid/cluster"
-	"rhid/internal/clientwatch"
 	"rhid/internal/failover/timing"
+	"rhid/internal/observe/clientwatch"
 )
 
 // This file finds the ports to watch for a service that lists none. No service probe tests such a service, so only its clients can show

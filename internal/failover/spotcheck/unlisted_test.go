@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"rhid/cluster"
-	"rhid/internal/clientwatch"
 	"rhid/internal/failover/timing"
+	"rhid/internal/observe/clientwatch"
 )
 
 func TestDroppedClientsOfUnlistedPort(t *testing.T) {

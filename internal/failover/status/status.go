@@ -12,7 +12,7 @@ import (
 	"rhid/announce"
 	"rhid/checks"
 	"rhid/cluster"
-	"rhid/internal/alarm"
+	"rhid/internal/api/alarm"
 	"rhid/internal/api/control"
 	"rhid/internal/config/model"
 	"rhid/internal/failover/flowloss"

@@ -17,7 +17,7 @@ import (
 	"testing"
 
 	"rhid/internal/config"
-	"rhid/internal/rollout"
+	"rhid/internal/operate/rollout"
 )
 
 // The environment of the test binary when it stands in for another program.

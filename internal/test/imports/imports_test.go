@@ -17,7 +17,7 @@ const moduleRoot = "../../.."
 // exemptions lists, by rule, the packages whose own imports do not count.
 var exemptions = map[string][]string{
 	// A snapshot points to the node's configuration, and the API's server takes a size limit from its decoder.
-	"web": {"rhid/internal/report", "rhid/internal/api/controlhttp"},
+	"web": {"rhid/internal/monitoring/report", "rhid/internal/api/controlhttp"},
 	// The engine uses only value types of these. The model also holds the backends' settings,
 	// and the API's types embed the BGP speaker's status.
 	"failover": {"rhid/cluster", "rhid/internal/api/control", "rhid/internal/config/model"},

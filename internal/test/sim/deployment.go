@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"rhid/internal/setup/starter"
+	"rhid/internal/operate/setup/starter"
 )
 
 // deploymentConfiguration returns the file that `rhid init` writes for the production page's flags, with the keys of Service.

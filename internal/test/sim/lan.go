@@ -4,7 +4,7 @@ import (
 	"net/netip"
 	"time"
 
-	"rhid/internal/pathprobe"
+	"rhid/internal/observe/pathprobe"
 )
 
 // This file has the faults of a whole LAN that leave the hosts' sessions up.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"rhid/internal/api/control"
-	"rhid/internal/audit/journal"
+	"rhid/internal/monitoring/audit/journal"
 )
 
 // This file measures one run of the matrix: what its clients have suffered, and what its operator has been told.

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"rhid/internal/clientwatch"
-	"rhid/internal/pathprobe"
+	"rhid/internal/observe/clientwatch"
+	"rhid/internal/observe/pathprobe"
 )
 
 // Policy is how the routers are connected, and how they carry and select VIP routes.

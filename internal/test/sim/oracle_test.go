@@ -10,7 +10,7 @@ import (
 
 	"rhid/announce"
 	"rhid/internal/api/control"
-	"rhid/internal/report"
+	"rhid/internal/monitoring/report"
 )
 
 // wrongDriver runs the real engines, and changes what goes in or comes out.

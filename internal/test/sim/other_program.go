@@ -2,7 +2,7 @@ package sim
 
 import (
 	"rhid/internal/failover"
-	"rhid/internal/lanwatch"
+	"rhid/internal/observe/lanwatch"
 )
 
 // setOwner has another program keep every VIP as an address on a host, or on none. Packets without a host route go there.

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"rhid/internal/pathprobe"
+	"rhid/internal/observe/pathprobe"
 	"rhid/internal/sys/probemark"
 )
 

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"rhid/internal/alarm"
+	"rhid/internal/api/alarm"
 	"rhid/internal/api/control"
 )
 

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"rhid/internal/setup/starter"
+	"rhid/internal/operate/setup/starter"
 	"rhid/internal/sys/prose"
 )
 

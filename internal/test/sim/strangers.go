@@ -3,7 +3,7 @@ package sim
 import (
 	"time"
 
-	"rhid/internal/clientwatch"
+	"rhid/internal/observe/clientwatch"
 )
 
 // Stranger is a kind of sender outside the allow list that stops the service probes. It is no client, so the oracle

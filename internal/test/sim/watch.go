@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"rhid/internal/clientwatch"
+	"rhid/internal/observe/clientwatch"
 )
 
 const (

@@ -14,8 +14,8 @@ import (
 	"rhid/internal/api/control"
 	"rhid/internal/config"
 	"rhid/internal/failover"
-	"rhid/internal/pathprobe"
-	"rhid/internal/report"
+	"rhid/internal/monitoring/report"
+	"rhid/internal/observe/pathprobe"
 	"rhid/services"
 )
 

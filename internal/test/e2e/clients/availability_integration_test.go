@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"rhid/internal/audit/journal"
+	"rhid/internal/monitoring/audit/journal"
 	"rhid/internal/test/lab"
 	"rhid/internal/test/labcluster"
 )

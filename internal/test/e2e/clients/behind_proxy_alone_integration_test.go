@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"rhid/internal/api/control"
-	"rhid/internal/audit/journal"
+	"rhid/internal/monitoring/audit/journal"
 	"rhid/internal/test/banklab"
 	"rhid/internal/test/lab"
 	"rhid/internal/test/labcluster"

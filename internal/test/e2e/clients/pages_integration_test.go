@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"rhid/internal/api/control"
-	"rhid/internal/audit/notify"
 	"rhid/internal/failover/timing"
+	"rhid/internal/monitoring/audit/notify"
 )
 
 const (

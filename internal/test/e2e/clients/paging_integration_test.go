@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"rhid/internal/alarm"
+	"rhid/internal/api/alarm"
 	"rhid/internal/api/control"
 	"rhid/internal/failover/timing"
 )

@@ -12,9 +12,9 @@ import (
 	"testing"
 	"time"
 
-	"rhid/internal/alarm"
+	"rhid/internal/api/alarm"
 	"rhid/internal/api/control"
-	"rhid/internal/audit/journal"
+	"rhid/internal/monitoring/audit/journal"
 	"rhid/internal/test/banklab"
 	"rhid/internal/test/lab"
 	"rhid/internal/test/labcluster"

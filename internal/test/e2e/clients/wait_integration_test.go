@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"rhid/internal/alarm"
+	"rhid/internal/api/alarm"
 	"rhid/internal/api/control"
 	"rhid/internal/test/lab"
 )

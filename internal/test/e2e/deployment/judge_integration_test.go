@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"rhid/internal/api/control"
-	"rhid/internal/audit/journal"
+	"rhid/internal/monitoring/audit/journal"
 	"rhid/internal/test/lab"
 	"rhid/services"
 )

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"rhid/internal/api/control"
-	"rhid/internal/pathprobe"
+	"rhid/internal/observe/pathprobe"
 	"rhid/internal/test/lab"
 )
 

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"rhid/internal/config"
-	"rhid/internal/setup/routerconf"
+	"rhid/internal/operate/setup/routerconf"
 	"rhid/internal/test/lab"
 )
 

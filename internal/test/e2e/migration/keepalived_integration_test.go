@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"rhid/internal/api/control"
-	"rhid/internal/shadow"
+	"rhid/internal/daemon/shadow"
 	"rhid/internal/test/lab"
 )
 

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"rhid/internal/audit/journal"
+	"rhid/internal/monitoring/audit/journal"
 	"rhid/internal/test/lab"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"rhid/internal/api/control"
 	"rhid/internal/api/controlhttp"
-	"rhid/internal/audit/journal"
+	"rhid/internal/monitoring/audit/journal"
 	"rhid/internal/test/lab"
 )
 

@@ -16,8 +16,8 @@ import (
 	"rhid/checks"
 	"rhid/cluster/memnet"
 	"rhid/internal/api/control"
-	"rhid/internal/audit/journal"
 	"rhid/internal/failover/timing"
+	"rhid/internal/monitoring/audit/journal"
 	"rhid/internal/test/sim"
 )
 

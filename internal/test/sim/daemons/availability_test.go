@@ -12,7 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"rhid/internal/api/control"
-	"rhid/internal/audit/journal"
+	"rhid/internal/monitoring/audit/journal"
 	"rhid/internal/test/sim"
 )
 

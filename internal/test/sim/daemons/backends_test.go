@@ -15,7 +15,7 @@ import (
 	"rhid/announce/kernel"
 	"rhid/announce/kernel/readback"
 	"rhid/checks"
-	"rhid/internal/pathprobe"
+	"rhid/internal/observe/pathprobe"
 	"rhid/internal/test/sim"
 )
 

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"rhid/internal/audit/journal"
 	"rhid/internal/failover/timing"
+	"rhid/internal/monitoring/audit/journal"
 )
 
 // The report has each gap with its own length. The manual promises that from half a second, but the nodes miss up to a quarter of the

@@ -20,8 +20,8 @@ import (
 	"rhid/cluster/memnet"
 	"rhid/internal/api/control"
 	"rhid/internal/daemon"
-	"rhid/internal/pathprobe"
-	"rhid/internal/report"
+	"rhid/internal/monitoring/report"
+	"rhid/internal/observe/pathprobe"
 	"rhid/internal/sys/beat"
 	"rhid/internal/test/sim"
 )
