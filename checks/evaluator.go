@@ -192,6 +192,11 @@ func (e *evaluator) decide() {
 	if e.state == Up {
 		e.clientFailures = e.foundClientFailures
 	}
+	e.decideProgram()
+}
+
+// decideProgram concludes whether the checked program has exited or does not answer.
+func (e *evaluator) decideProgram() {
 	e.exited = e.state == Up && e.programIsGone
 	isUnanswered := e.foundStalled || e.unanswered >= max(1, e.criteria.fall)
 	isRising := e.lacksProgram && e.base.streak() > 0 // A program's return is reported with the check's.
