@@ -104,7 +104,9 @@ func (e *Engine) trackAlarms(s *service) {
 	if !s.view.Remote && !s.view.DNSOnly() { // A name's clients go to another site when one site's service fails.
 		s.trackDowntime(e.network)
 	}
-	s.alarms.RecordProbes(&s.view, alarms.Probes{Paths: s.evidence.OwnPaths, LossBegan: s.downtime.LossBegan(), Returning: s.contact.ReturnsUnheard()})
+	s.alarms.RecordProbes(&s.view, alarms.Probes{
+		Paths: s.evidence.OwnPaths, LossBegan: s.downtime.LossBegan(), Returning: s.contact.ReturnsUnheard(),
+	})
 }
 
 // trackDowntime gives the account of downtime what this node has observed.

@@ -50,8 +50,8 @@ func (e *Engine) storeFailedBackends(s *service) {
 	e.effects.FailedBackends = e.failedBackends
 }
 
-// StoredTerm is what a node remembers of an `all_down: keep` service across a restart: its term, and whether it was announcing (Held). Its JSON
-// form is stored.
+// StoredTerm is what a node remembers of an `all_down: keep` service across a restart: its term, and whether it was announcing (Held). Its
+// JSON form is stored.
 type StoredTerm struct {
 	Term uint64 `json:"term"`
 	Held bool   `json:"held"`

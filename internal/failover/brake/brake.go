@@ -16,6 +16,7 @@ type Limiter struct {
 	withdrawals []time.Time // the times of the withdrawals that count towards the limit
 }
 
+// Record counts one withdrawal towards the limit, and forgets those that have expired.
 func (b *Limiter) Record(node *view.Node) {
 	expired := func(at time.Time) bool { return node.Elapsed(at, timing.WithdrawalWindow) }
 	if limit(node) > 0 {

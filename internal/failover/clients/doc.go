@@ -1,5 +1,5 @@
-// Package clients decides whether this node serves its clients, from the reports of internal/observe/clientwatch. Lost probes only suggest a
-// fault, because a filter may drop the probes while the clients are served. The clients' traffic shows whether the fault is real.
+// Package clients decides whether this node serves its clients, from the reports of internal/observe/clientwatch. Lost probes only suggest
+// a fault, because a filter may drop the probes while the clients are served. The clients' traffic shows whether the fault is real.
 //
 // # Terms
 //

@@ -63,8 +63,8 @@ type arrivals struct {
 	withoutProbes bool // Clients' packets have arrived at a time when no probes arrived.
 }
 
-// busyClients is the number of connections, or of handshakes within seconds, that makes a port busy. If no packet arrives at a busy port for
-// loss_time, the packets are assumed to be dropped on their way.
+// busyClients is the number of connections, or of handshakes within seconds, that makes a port busy. If no packet arrives at a busy port
+// for loss_time, the packets are assumed to be dropped on their way.
 const busyClients = 3
 
 // failures is a run of failures without a success between them.

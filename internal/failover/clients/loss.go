@@ -135,9 +135,9 @@ func (l *Loss) isKnownFilterAt(key clientwatch.Port) bool {
 // failuresConfirmLoss decides whether the failures at a port show that the loss of probes affects the clients too.
 //
 // Only a completed new connection proves that new connections work. If none has completed since the probes were lost, the first connection
-// handshake that this host drops or refuses confirms the loss. That holds however late the handshake comes, and however many old connections
-// work. If a new connection has completed, a filter against probes causes the loss. Failures then count only when traffic that was working
-// stops. Stalled connections confirm the loss only if no other connection has worked during the loss.
+// handshake that this host drops or refuses confirms the loss. That holds however late the handshake comes, and however many old
+// connections work. If a new connection has completed, a filter against probes causes the loss. Failures then count only when traffic that
+// was working stops. Stalled connections confirm the loss only if no other connection has worked during the loss.
 //
 // Without this rule, working terminals would hide that no new client can connect, or a scanner would move a working service.
 //

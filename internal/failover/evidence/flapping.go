@@ -151,11 +151,11 @@ func (s *Analyser) hasFrequentLosses() bool {
 // LANKeepsFailing decides when a node treats its routers as lost because they fail repeatedly, each time too briefly for RouterStalled.
 //
 // The node adds up the durations of the routers' failures. An announcer treats its routers as lost when the sum reaches five times
-// loss_time (10 s), for as long as tried.MayMoveFor allows a move to another site. A standby does so one loss_time earlier, so that it is not
-// elected in the announcer's place. The sum is cleared after GapMemory (30 s) without a failure, and when clients connect during a failure,
-// which shows that only probes are dropped. Routers that work part of the time are better than no service, so a standby uses its routers
-// again in two cases: the service has stayed unreachable for twice loss_time, or the standby has no path to any announcer even between the
-// failures. The other site has then been tried, so this rule does not make that standby give way again when it announces.
+// loss_time (10 s), for as long as tried.MayMoveFor allows a move to another site. A standby does so one loss_time earlier, so that it is
+// not elected in the announcer's place. The sum is cleared after GapMemory (30 s) without a failure, and when clients connect during a
+// failure, which shows that only probes are dropped. Routers that work part of the time are better than no service, so a standby uses its
+// routers again in two cases: the service has stayed unreachable for twice loss_time, or the standby has no path to any announcer even
+// between the failures. The other site has then been tried, so this rule does not make that standby give way again when it announces.
 //
 // Without this rule, each failure would restart the wait of RouterStalled, and the clients would be without service most of the time,
 // although another site is healthy.

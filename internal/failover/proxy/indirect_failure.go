@@ -24,7 +24,7 @@ type indirectFailure struct {
 
 // StaysDespiteIndirectFailure decides whether an announcer keeps the service although a health check is down.
 //
-// A limit on errors, a passive check and a stall of less than 3 s are indirect signs, so a move for them is an attempt (see tried.MayMoveFor).
+// A limit on errors, a passive check and a stall of less than 3 s are indirect signs, so tried.MayMoveFor limits the moves for them.
 // When the sign has followed the service and no place is left to try, the node counts as healthy, and reports that its clients fail.
 //
 // Without this rule, the service would go round the nodes for ever and page nobody, because a standby has no clients and always passes.

@@ -35,10 +35,10 @@ type serverLosses struct {
 
 // serversKeepFailing decides when a node gives way because its proxy loses its active servers again and again.
 //
-// A node gives way at the third loss; an announcer does so only if tried.MayMoveFor allows that. A standby that has had two losses gives way
-// together with the announcer, and otherwise keeps its place in the order. That lasts until there has been no loss for GapMemory (30 s), or
-// until a loss ends that was long enough to act on by itself. The argument isLost says that the servers are lost now, and awaitsPeer that
-// a site peer may yet notice.
+// A node gives way at the third loss; an announcer does so only if tried.MayMoveFor allows that. A standby that has had two losses gives
+// way together with the announcer, and otherwise keeps its place in the order. That lasts until there has been no loss for GapMemory (30
+// s), or until a loss ends that was long enough to act on by itself. The argument isLost says that the servers are lost now, and awaitsPeer
+// that a site peer may yet notice.
 //
 // Without this rule, each return of a server in a crash loop would restart the wait of YieldsOnBackups, beside a healthy site.
 //
@@ -60,7 +60,8 @@ func (s *Monitor) serversKeepFailing(isLost, awaitsPeer bool) bool {
 		}
 	case keepsFailing && !losses.givesWay:
 		s.tried.Add(control.SignUnsteadyServers, s.view.Node.Self())
-		successors := slices.DeleteFunc(s.tried.SuccessorsOf(s.view.Node.Self()), func(next tried.Successor) bool { return next.OnBackups || next.UnsteadyServers })
+		isNoBetter := func(next tried.Successor) bool { return next.OnBackups || next.UnsteadyServers }
+		successors := slices.DeleteFunc(s.tried.SuccessorsOf(s.view.Node.Self()), isNoBetter)
 		losses.givesWay = !awaitsPeer && s.tried.MayMoveFor(control.SignUnsteadyServers, []string{s.view.Node.Self()}, successors)
 	}
 	return losses.givesWay

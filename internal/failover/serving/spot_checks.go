@@ -197,10 +197,10 @@ func (s *Judge) watchedVerdict(target spotcheck.Target) cluster.ClientVerdict {
 	return ""
 }
 
-// UpdateLooks returns the requests that tell package clientwatch which VIPs to sample because no service probe tests some of their ports. Such spot checks use the
-// cheap mode clientwatch.Look, but a VIP has one mode at a time. If the failover rules need a closer watch, their mode replaces Look, and
-// its reports serve the spot checks too. If the failover rules watch only the sockets, Look replaces their mode. The argument `restarted`
-// is true if the failover rules have just sent their own requests for all VIPs.
+// UpdateLooks returns the requests that tell package clientwatch which VIPs to sample because no service probe tests some of their ports.
+// Such spot checks use the cheap mode clientwatch.Look, but a VIP has one mode at a time. If the failover rules need a closer watch, their
+// mode replaces Look, and its reports serve the spot checks too. If the failover rules watch only the sockets, Look replaces their mode.
+// The argument `restarted` is true if the failover rules have just sent their own requests for all VIPs.
 func (s *Judge) UpdateLooks(restarted bool) map[netip.Prefix]clientwatch.Request {
 	old := s.spotChecks.looks
 	rulesMode := s.clients.mode

@@ -30,8 +30,8 @@ func (s *Judge) updateBlocked() {
 	}
 }
 
-// UpdateReadiness evaluates the standby probes, and returns which new ones are due. It runs after the election, so a repair that the probes find ends a
-// step-down only in the next evaluation.
+// UpdateReadiness evaluates the standby probes, and returns which new ones are due. It runs after the election, so a repair that the probes
+// find ends a step-down only in the next evaluation.
 func (s *Judge) UpdateReadiness(failbackAsked bool) (retest bool, urgent []cluster.ServicePort) {
 	repairs := s.readiness.Repairs()
 	retest = s.readiness.Update(s.view, s.readinessInput())

@@ -254,8 +254,8 @@ func (p *port) judge(clock *timing.Clock, l *loss) cluster.ClientVerdict {
 //
 // Failed handshakes may come from an unwanted sender, such as a scanner, so they do not count in two cases. First, a new connection has
 // completed although the port's probes are lost. Second, the port has established connections and has lost no probes. In both cases the
-// failures do count if a steady stream of successes has turned into a stream of failures. If the host answers the SYNs, the handshakes may be
-// a SYN flood, so they count only if a client has retransmitted. A port that the service is not known to use never counts as failing,
+// failures do count if a steady stream of successes has turned into a stream of failures. If the host answers the SYNs, the handshakes may
+// be a SYN flood, so they count only if a client has retransmitted. A port that the service is not known to use never counts as failing,
 // because it may be closed on purpose.
 func (p *port) hasFailed(clock *timing.Clock, l *loss) bool {
 	if p.gap.Port.Number == 0 || p.gap.MayBeUnrelated {

@@ -204,7 +204,8 @@ func (n *Successor) IsWorthTrying() bool {
 func (s *Record) SuccessorsOf(from ...string) (successors []Successor) {
 	for _, name := range s.view.Model.Conf.Order {
 		state := s.view.Reported(name)
-		if peer := s.view.Node.Peer(name); peer != nil && peer.Liveness == cluster.Dead && s.view.Within(peer.Since, 2*s.view.Node.Config().Cluster.LossTime+timing.Rejoin) {
+		longestGap := 2*s.view.Node.Config().Cluster.LossTime + timing.Rejoin
+		if peer := s.view.Node.Peer(name); peer != nil && peer.Liveness == cluster.Dead && s.view.Within(peer.Since, longestGap) {
 			state = peer.Service(s.view.Name)
 		}
 		if state.Fitness > services.Out && !slices.Contains(from, name) {
