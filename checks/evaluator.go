@@ -1,6 +1,10 @@
 package checks
 
-import "time"
+import (
+	"time"
+
+	"rhid/internal/sys/times"
+)
 
 // evaluator applies the rules of one check to its results. It never reads the clock.
 type evaluator struct {
@@ -167,7 +171,7 @@ func (e *evaluator) due() time.Time {
 	}
 	due := e.rate.tally.due()
 	if e.slow != nil {
-		due = sooner(due, e.slow.due())
+		due = times.MinNonZero(due, e.slow.due())
 	}
 	return due
 }

@@ -1,6 +1,10 @@
 package checks
 
-import "time"
+import (
+	"time"
+
+	"rhid/internal/sys/times"
+)
 
 // This file has the probes between a check's slots. They follow the exit of a watched process, and a result that the target has
 // confirmed itself. Only what they prove is recorded, so a check that merely gets no answer goes down no sooner than without them.
@@ -14,9 +18,9 @@ func (r *Runner) nextProbe(e *entry, now time.Time) time.Time {
 	case e.probesQuickly(now):
 		// The probes keep the check's phase, so that the checks of one proxy still share their readings.
 		step := max(quickInterval, time.Duration(len(r.entries))*quickIntervalPerCheck)
-		return sooner(e.slot(now), slotAfter(now, e.phase, step))
+		return times.MinNonZero(e.slot(now), slotAfter(now, e.phase, step))
 	case e.stats.Last.Confirmed:
-		return sooner(e.slot(now), slotAfter(now, e.phase, ConfirmedInterval))
+		return times.MinNonZero(e.slot(now), slotAfter(now, e.phase, ConfirmedInterval))
 	default:
 		return e.slot(now)
 	}

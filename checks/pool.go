@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"rhid/internal/sys/times"
 )
 
 // maxNamedMembers is the maximum number of servers or checks named in a message.
@@ -52,7 +54,7 @@ func (v *view) servers(t *Term) Member {
 		if from := v.slowStart(s.ID, m.State); !from.IsZero() {
 			m.State = Down
 			m.Why = "up again, counts from " + from.Format("15:04:05 -0700") + " on"
-			v.next = sooner(v.next, from)
+			v.next = times.MinNonZero(v.next, from)
 		}
 		if s.Backup {
 			backup.add(&m, s.weight())

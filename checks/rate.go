@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"time"
+
+	"rhid/internal/sys/times"
 )
 
 type successRate struct {
@@ -101,7 +103,7 @@ func (s *slowness) evaluate(now time.Time) {
 func (s *slowness) due() time.Time {
 	due := s.tally.due()
 	if !s.pending.IsZero() {
-		due = sooner(due, s.pending.Add(s.rule.For))
+		due = times.MinNonZero(due, s.pending.Add(s.rule.For))
 	}
 	return due
 }
@@ -109,14 +111,6 @@ func (s *slowness) due() time.Time {
 func (s *slowness) sentence() string {
 	return fmt.Sprintf("%d of %d answers within %s took longer than %s, at most 5 %% may",
 		s.tally.fail, s.tally.total(), s.rule.Over, s.rule.P95)
-}
-
-// sooner returns the earlier of two times, where zero means never.
-func sooner(a, b time.Time) time.Time {
-	if a.IsZero() || (!b.IsZero() && b.Before(a)) {
-		return b
-	}
-	return a
 }
 
 // tallyBuckets is the number of buckets of a tally that does not keep single results. A result expires at

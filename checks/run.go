@@ -13,6 +13,7 @@ import (
 	"rhid/checks/internal/tick"
 	"rhid/internal/sys/async"
 	"rhid/internal/sys/beat"
+	"rhid/internal/sys/times"
 )
 
 // Run runs the checks until ctx ends, and then returns nil. A second call returns an error.
@@ -93,7 +94,7 @@ func (r *Runner) handleDueChecks(ctx context.Context, now time.Time) {
 			r.handleCheck(ctx, s.entry, &together, now)
 			s.at = s.entry.wake()
 		}
-		r.wakeAt = sooner(r.wakeAt, s.at)
+		r.wakeAt = times.MinNonZero(r.wakeAt, s.at)
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"rhid/internal/sys/async"
+	"rhid/internal/sys/times"
 )
 
 // slotGrain is the granularity of start times, so that several checks start together. At 1,000 checks a
@@ -75,7 +76,7 @@ func (e *entry) wake() time.Time {
 	if r := e.run; r != nil && !r.settled && r.giveUp.Before(e.next) {
 		return r.giveUp
 	}
-	return sooner(e.next, e.judge.due())
+	return times.MinNonZero(e.next, e.judge.due())
 }
 
 // grace returns how long a probe may overrun its timeout before it counts as failed.
@@ -135,7 +136,7 @@ func (r *Runner) noticeStall(now time.Time) {
 		// cannot starve them.
 		if !e.next.IsZero() && !e.next.After(now) && !e.postponed {
 			e.postponed = true
-			e.next = sooner(e.next.Add(gap), e.slot(now))
+			e.next = times.MinNonZero(e.next.Add(gap), e.slot(now))
 		}
 	}
 	r.replan()
