@@ -6,6 +6,7 @@ import (
 
 	"rhid/cluster"
 	"rhid/internal/failover/timing"
+	"rhid/internal/sys/times"
 )
 
 // A node that is no candidate for a service must follow its withdrawals too, because its host has the flushed LSA.
@@ -35,7 +36,7 @@ func TestPeersWithdrawalKeepsLSAs(t *testing.T) {
 			want = withdrawnAt.Add(timing.FlushedLSAMemory)
 		}
 		for _, effects := range r.effects {
-			got = timing.Latest(got, effects.KeepLSAsUntil)
+			got = times.Max(got, effects.KeepLSAsUntil)
 		}
 		if !got.Equal(want) {
 			t.Errorf("%s: the LSAs are kept until %v, want %v", tt.name, got, want)

@@ -10,6 +10,7 @@ import (
 	"rhid/internal/api/control"
 	"rhid/internal/failover/timing"
 	"rhid/internal/failover/view"
+	"rhid/internal/sys/times"
 )
 
 // Probes is what this node's probes show of a service.
@@ -31,7 +32,7 @@ type probeLoss struct {
 // Package downtime journals the losses that end before they are confirmed.
 func (s *Recorder) RecordProbes(v *view.Service, in Probes) {
 	loss := &s.loss
-	began := timing.Latest(v.Now.Add(-v.Node.Config().Cluster.LossTime), in.LossBegan)
+	began := times.Max(v.Now.Add(-v.Node.Config().Cluster.LossTime), in.LossBegan)
 	probes := summarise(in)
 	if probes.lost && loss.logged == "" && probes.worst.Confirmed {
 		loss.detail = describeLoss(&probes.worst)

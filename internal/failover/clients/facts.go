@@ -6,6 +6,7 @@ import (
 
 	"rhid/internal/failover/timing"
 	"rhid/internal/observe/clientwatch"
+	"rhid/internal/sys/times"
 )
 
 // This file records what the reports of package clientwatch have shown about the clients' packets, and when. The code here does not read
@@ -108,7 +109,7 @@ func (w *Watch) record(v *vip, r *clientwatch.Report, now time.Time) (changed bo
 
 func (f *vipFacts) recordPackets(r *clientwatch.Report, began, now time.Time) {
 	if r.Packets {
-		silence := now.Sub(timing.Latest(began, f.packetAt))
+		silence := now.Sub(times.Max(began, f.packetAt))
 		if silence >= timing.RecoveryNoticed {
 			f.gapEndedAt = now
 		}

@@ -7,6 +7,7 @@ import (
 	"rhid/cluster"
 	"rhid/internal/failover/timing"
 	"rhid/internal/observe/clientwatch"
+	"rhid/internal/sys/times"
 )
 
 // This file says what failing clients mean while the probes of their port are lost. A filter that drops the probes also drops scanners
@@ -230,6 +231,6 @@ func (w *Watch) failsSincePathLoss(v *vip, p *port, now time.Time) bool {
 		seen := &other.seen
 		return seen.latest.Working > 0 || seen.workedAt.After(lingersUntil) || seen.completedAt.After(since)
 	})
-	failedAt := timing.Latest(p.seen.failedHandshakes.last, p.seen.stalledConnections.last)
+	failedAt := times.Max(p.seen.failedHandshakes.last, p.seen.stalledConnections.last)
 	return !hasWorked && failedAt.After(since)
 }

@@ -8,6 +8,7 @@ import (
 	"rhid/cluster"
 	"rhid/internal/failover/timing"
 	"rhid/internal/observe/clientwatch"
+	"rhid/internal/sys/times"
 )
 
 // This file derives the results for a VIP and its ports from the recorded facts.
@@ -102,7 +103,7 @@ func (a *arrivals) isCutOff(began, now time.Time, lossTime time.Duration) bool {
 	case a.busy:
 		return now.Sub(a.lastAt) >= lossTime
 	default:
-		return a.connections > 0 && now.Sub(timing.Latest(began, a.lastAt)) >= timing.ClientSilence
+		return a.connections > 0 && now.Sub(times.Max(began, a.lastAt)) >= timing.ClientSilence
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"rhid/internal/config"
 	"rhid/internal/config/model"
 	"rhid/internal/failover/timing"
+	"rhid/internal/sys/times"
 	"rhid/services"
 )
 
@@ -90,7 +91,7 @@ func (r *ownReport) hasLinkDown() bool {
 func (r *ownReport) advanceShedding(clock *timing.Clock, conf *config.DNS, overload control.Condition) {
 	r.shed = min(r.shed, int(conf.Shed.Max))
 	schedule := services.Schedule{Step: int(conf.Shed.Step)}
-	since := timing.Latest(r.shedChangedAt, overload.Since)
+	since := times.Max(r.shedChangedAt, overload.Since)
 	if overload.State == checks.Down {
 		schedule.Percent = int(conf.Shed.Max)
 		since = r.shedChangedAt

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"rhid/internal/failover/timing"
+	"rhid/internal/sys/times"
 )
 
 // This file adds up the outages.
@@ -28,7 +29,7 @@ func (all periods) with(p period, gap time.Duration) periods {
 	start := end
 	for start > 0 && !all[start-1].to.Add(gap).Before(p.from) {
 		start--
-		p = period{timing.Earliest(p.from, all[start].from), timing.Latest(p.to, all[start].to)}
+		p = period{times.MinNonZero(p.from, all[start].from), times.Max(p.to, all[start].to)}
 	}
 	return slices.Replace(all, start, end, p)
 }
@@ -36,7 +37,7 @@ func (all periods) with(p period, gap time.Duration) periods {
 // sumWithin returns how much of the periods lies within another one.
 func (all periods) sumWithin(outer period) (sum time.Duration) {
 	for _, p := range all {
-		sum += period{timing.Latest(p.from, outer.from), timing.Earliest(p.to, outer.to)}.length()
+		sum += period{times.Max(p.from, outer.from), times.MinNonZero(p.to, outer.to)}.length()
 	}
 	return sum
 }
@@ -79,7 +80,7 @@ func (a *account) forBudget(open period) (outages periods) {
 	for _, list := range []periods{a.certain, a.suspected, {open}} {
 		for _, p := range list {
 			if !p.from.IsZero() && !p.to.Before(a.budgetBegan) {
-				outages = outages.with(period{timing.Latest(p.from, a.budgetBegan), p.to}, timing.LossConfirm)
+				outages = outages.with(period{times.Max(p.from, a.budgetBegan), p.to}, timing.LossConfirm)
 			}
 		}
 	}

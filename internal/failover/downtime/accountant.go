@@ -12,6 +12,7 @@ import (
 	"rhid/internal/failover/status"
 	"rhid/internal/failover/timing"
 	"rhid/internal/failover/view"
+	"rhid/internal/sys/times"
 	"rhid/services"
 )
 
@@ -84,7 +85,7 @@ func (s *Accountant) Update(v *view.Service, in *Facts) {
 	s.updatedAt = v.Now
 	openSince := s.failingSince
 	if s.lossCounts(v) {
-		openSince = timing.Earliest(openSince, s.loss.since)
+		openSince = times.MinNonZero(openSince, s.loss.since)
 	}
 	s.budget.judge(&v.Clock, limits, s.account.forBudget(period{openSince, v.Now}), !openSince.IsZero())
 }
@@ -92,9 +93,9 @@ func (s *Accountant) Update(v *view.Service, in *Facts) {
 // addUnnoticed adds the beginning of this announcer's outage, which its health checks or its proxy's counters have found only now.
 func (s *Accountant) addUnnoticed(v *view.Service, in *Facts) {
 	behindProxy, _ := v.Reported(v.Node.Self()).FailsBehindProxy()
-	if began := timing.Earliest(in.UnhealthySince, behindProxy); !began.IsZero() {
-		earliest := timing.Latest(in.Observed.AnnouncingSince, v.Now.Add(-timing.DowntimeBudget))
-		s.account.add(period{timing.Latest(began, earliest), v.Now})
+	if began := times.MinNonZero(in.UnhealthySince, behindProxy); !began.IsZero() {
+		earliest := times.Max(in.Observed.AnnouncingSince, v.Now.Add(-timing.DowntimeBudget))
+		s.account.add(period{times.Max(began, earliest), v.Now})
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"rhid/internal/failover/observed"
 	"rhid/internal/failover/timing"
 	"rhid/internal/failover/view"
+	"rhid/internal/sys/times"
 )
 
 // This file tells which losses of this node's probes are outages.
@@ -122,9 +123,9 @@ func (s *Accountant) trackShownLoss(v *view.Service, isShown bool) {
 	if !isShown {
 		return
 	}
-	if unshown := (period{timing.Latest(loss.since, loss.shownAt), v.Now}); !loss.isHarmless && unshown.length() < longestDetection(v) {
+	if unshown := (period{times.Max(loss.since, loss.shownAt), v.Now}); !loss.isHarmless && unshown.length() < longestDetection(v) {
 		s.account.add(unshown)
-		loss.shownSince = timing.Earliest(loss.shownSince, unshown.from)
+		loss.shownSince = times.MinNonZero(loss.shownSince, unshown.from)
 	} else if s.failingSince.IsZero() || loss.shownSince.IsZero() {
 		loss.shownSince = v.Now
 	}

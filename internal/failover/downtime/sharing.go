@@ -6,6 +6,7 @@ import (
 	"rhid/cluster"
 	"rhid/internal/failover/timing"
 	"rhid/internal/failover/view"
+	"rhid/internal/sys/times"
 )
 
 // A node's probes miss some outages of less than a second, and an announcer's probes miss its own host's faults. So the nodes tell each
@@ -51,7 +52,7 @@ func (s *sharedOutages) collect(v *view.Service, a *account) {
 				end = known
 			}
 			a.add(period{end.Add(-length), end})
-			s.endedAt = timing.Latest(s.endedAt, end)
+			s.endedAt = times.Max(s.endedAt, end)
 		}
 		if s.peers == nil {
 			s.peers = map[string]uint32{}

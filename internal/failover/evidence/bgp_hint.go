@@ -8,6 +8,7 @@ import (
 	"rhid/cluster"
 	"rhid/internal/failover/observed"
 	"rhid/internal/failover/timing"
+	"rhid/internal/sys/times"
 	"rhid/services"
 )
 
@@ -223,7 +224,7 @@ func (j judge) awaitArrival(node string, claim announcement) (pending bool) {
 	if current.neverArrived || cannotTell {
 		return false
 	}
-	since := j.expectedSince(shared, timing.Latest(exportedSince, current.excusedUntil))
+	since := j.expectedSince(shared, times.Max(exportedSince, current.excusedUntil))
 	current.neverArrived = j.view.Elapsed(since, j.view.Node.Config().BGP.AcceptTimeout)
 	return !since.IsZero() && !current.neverArrived
 }
@@ -247,7 +248,7 @@ func (s *Analyser) expectedSince(shared []observed.SharedRouter, since time.Time
 		case !s.net.BGP.Reflecting[router.Address]:
 			return time.Time{}
 		case session.Established:
-			since = timing.Latest(since, session.Since)
+			since = times.Max(since, session.Since)
 		case s.view.Elapsed(session.Since, s.view.Node.Config().BGP.AcceptTimeout):
 			return time.Time{}
 		default: // The session may return in a moment.

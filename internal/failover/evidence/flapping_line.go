@@ -7,6 +7,7 @@ import (
 
 	"rhid/cluster"
 	"rhid/internal/failover/timing"
+	"rhid/internal/sys/times"
 	"rhid/services"
 )
 
@@ -53,7 +54,7 @@ func (j judge) trackCutOffs() {
 		*series = cutOffs{site: site, seriesAt: line.FirstAt}
 	}
 	// A hint may start a takeover a moment before the whole site is known to be silent.
-	beganAt := timing.Latest(j.facts.AnnouncingSince, j.own.ActiveSince)
+	beganAt := times.Max(j.facts.AnnouncingSince, j.own.ActiveSince)
 	beganInSilence := j.own.Act.Announcing() && (series.addedUp || line.SilentSince.Sub(beganAt) < j.lossTime())
 	isCounted := beganAt.Equal(series.countedAt) || series.countedAt.After(line.ReturnedAt)
 	if beganInSilence && !isCounted {

@@ -9,6 +9,7 @@ import (
 	"rhid/internal/failover/observed"
 	"rhid/internal/failover/timing"
 	"rhid/internal/failover/tried"
+	"rhid/internal/sys/times"
 	"rhid/services"
 )
 
@@ -137,7 +138,7 @@ func (s *Analyser) gatewayFailsSince(vip netip.Prefix) time.Time {
 	case !gap.Lasts(), isStandby && verdict.isOnTrial, !isStandby && s.lanFault == "" && !verdict.hasFailed:
 		return time.Time{}
 	case verdict.isOnTrial:
-		return timing.Latest(gap.Began, s.facts.AnnouncingSince)
+		return times.Max(gap.Began, s.facts.AnnouncingSince)
 	default:
 		return gap.Began
 	}

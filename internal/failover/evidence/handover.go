@@ -10,6 +10,7 @@ import (
 	"rhid/internal/failover/handover"
 	"rhid/internal/failover/observed"
 	"rhid/internal/failover/timing"
+	"rhid/internal/sys/times"
 	"rhid/services"
 )
 
@@ -63,7 +64,7 @@ func (s *Analyser) ForHandover(own *Own, d *services.Decision, backUp bool, expo
 func (s *Analyser) healthyRouteSince() (since time.Time) {
 	for peer := range s.view.Node.LivePeers {
 		if state := peer.Service(s.view.Name); MayExport(&state.State) && !state.Undelivered {
-			since = timing.Earliest(since, s.facts.Peer(peer.Name).AnnouncingSince)
+			since = times.MinNonZero(since, s.facts.Peer(peer.Name).AnnouncingSince)
 		}
 	}
 	return since
@@ -124,7 +125,7 @@ func (s *Analyser) describeSuccessors(successors []*cluster.NodeView) handover.S
 		probes := s.net.ProbesOf(peer.Name)
 		hidden := s.isHiddenSuccessor(peer, successors)
 		wentSilent := s.justWentSilent(peer)
-		returnedAt := timing.Latest(probes.UplinkRecoveredAt, s.facts.Peer(peer.Name).HeardAgainAt)
+		returnedAt := times.Max(probes.UplinkRecoveredAt, s.facts.Peer(peer.Name).HeardAgainAt)
 
 		out.Routes += fmt.Sprintln(peer.Name, state.Term, probes.UplinkRecoveredAt.UnixMilli())
 		out.Accepted = out.Accepted && (hidden || s.probesArrive(peer, peer))
@@ -136,10 +137,10 @@ func (s *Analyser) describeSuccessors(successors []*cluster.NodeView) handover.S
 		out.OverIGP = out.OverIGP || (s.view.Node.IsRemote(peer.Name) && s.net.InterSiteIGP())
 		out.SameAS = out.SameAS || (s.usesBGP() && s.view.Node.Config().RoutersShareAS(s.self(), peer.Name))
 		out.InOtherArea = out.InOtherArea || s.isInOtherArea(peer.Name)
-		out.LSADueAt = timing.Latest(out.LSADueAt, s.lsaDueAt(peer))
-		out.ReturnedAt = timing.Latest(out.ReturnedAt, returnedAt)
+		out.LSADueAt = times.Max(out.LSADueAt, s.lsaDueAt(peer))
+		out.ReturnedAt = times.Max(out.ReturnedAt, returnedAt)
 		if line := s.net.Lines[peer.Site]; peer.Started.After(line.FirstAt) {
-			out.SiteStartedAt = timing.Latest(out.SiteStartedAt, line.ReturnedAt)
+			out.SiteStartedAt = times.Max(out.SiteStartedAt, line.ReturnedAt)
 		}
 		out.MayBeRejected = out.MayBeRejected || s.mayBeRejected(peer)
 		out.NeedFillIn = out.NeedFillIn || s.MayFillInFor(peer)

@@ -8,6 +8,7 @@ import (
 	"rhid/cluster"
 	"rhid/internal/config/model"
 	"rhid/internal/failover/timing"
+	"rhid/internal/sys/times"
 	"rhid/services"
 )
 
@@ -169,7 +170,7 @@ func (j judge) judgeKernelRoute(vip netip.Prefix, history *kernelRouteHistory) s
 			*history = kernelRouteHistory{seen: true, revealedAt: j.view.Now}
 		}
 		j.view.TrackSince(&history.missingSince, history.seen)
-		onItsWay := j.view.Within(timing.Latest(history.revealedAt, j.facts.LastWithdrawal()), timing.IGPPropagation)
+		onItsWay := j.view.Within(times.Max(history.revealedAt, j.facts.LastWithdrawal()), timing.IGPPropagation)
 		history.lost = j.view.Elapsed(history.missingSince, timing.SPFSettle) && !onItsWay
 	}
 	if history.lost {

@@ -13,6 +13,7 @@ import (
 	"rhid/internal/failover/status"
 	"rhid/internal/failover/timing"
 	"rhid/internal/observe/pathprobe"
+	"rhid/internal/sys/times"
 	"rhid/services"
 )
 
@@ -250,15 +251,15 @@ func (j judge) newestRoute() time.Time {
 			continue
 		}
 		route := j.facts.Peer(peer.Name)
-		newest = timing.Latest(newest, cmp.Or(route.ExportedSince, route.AnnouncingSince))
-		newest = timing.Latest(newest, route.ImprovedAt)
+		newest = times.Max(newest, cmp.Or(route.ExportedSince, route.AnnouncingSince))
+		newest = times.Max(newest, route.ImprovedAt)
 	}
 	return newest
 }
 
 // ownRouteSince returns when this node's route last changed.
 func (j judge) ownRouteSince() time.Time {
-	return timing.Latest(j.facts.AnnouncingSince, timing.Latest(j.own.ExportedSince, j.own.ActiveSince))
+	return times.Max(j.facts.AnnouncingSince, times.Max(j.own.ExportedSince, j.own.ActiveSince))
 }
 
 // propagationTime is how long a new route may take to carry traffic: 1.2 s with BGP, and 2.2 s if OSPF carries it.

@@ -10,6 +10,7 @@ import (
 	"rhid/internal/config"
 	"rhid/internal/config/model"
 	"rhid/internal/failover/timing"
+	"rhid/internal/sys/times"
 )
 
 // This file allows for the timers of OSPF, whether it runs on the hosts or carries the VIPs between the sites.
@@ -94,7 +95,7 @@ func (s *Analyser) lsaDueAt(successor *cluster.NodeView) time.Time {
 	for peer := range s.view.Node.Peers {
 		flushedAt := s.facts.Peer(peer.Name).WithdrawnAt
 		if peer.Site == successor.Site && !flushedAt.After(announcedAt) {
-			due = timing.Latest(due, flushedAt.Add(timing.LSAInterval))
+			due = times.Max(due, flushedAt.Add(timing.LSAInterval))
 		}
 	}
 	return due

@@ -11,6 +11,7 @@ import (
 	"rhid/internal/failover/search"
 	"rhid/internal/failover/timing"
 	"rhid/internal/failover/tried"
+	"rhid/internal/sys/times"
 	"rhid/services"
 )
 
@@ -179,7 +180,7 @@ func (j judge) fault(vip netip.Prefix, found *findings) (f search.Fault) {
 	f.Reason = fmt.Sprintf("%s was unreachable here from %s", subject, strings.Join(observers, ", "))
 	f.Arrived = found.lostPort != 0 || !returningSince.IsZero()
 	if f.Arrived || j.net.OwnLinkDown() {
-		f.CertainAt = timing.Latest(j.ownRouteSince().Add(j.settleTime()), returningSince.Add(timing.RecoveryNoticed))
+		f.CertainAt = times.Max(j.ownRouteSince().Add(j.settleTime()), returningSince.Add(timing.RecoveryNoticed))
 	}
 	return f
 }
@@ -193,7 +194,7 @@ func (s *Analyser) addPeers(e *search.Evidence) {
 		failed := steppedDown || state.LastAttempt().Tried
 		routeMayWork := peer.Liveness == cluster.Alive && state.IsExported() && !failed && s.net.HasPathTo(peer)
 		if routeMayWork {
-			e.OtherRouteAt = timing.Latest(e.OtherRouteAt, s.facts.Peer(peer.Name).AnnouncingSince)
+			e.OtherRouteAt = times.Max(e.OtherRouteAt, s.facts.Peer(peer.Name).AnnouncingSince)
 			e.OtherBackup = e.OtherBackup || state.Backup
 		}
 		place := slices.Index(order, peer.Name)

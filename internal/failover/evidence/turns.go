@@ -11,6 +11,7 @@ import (
 	"rhid/internal/failover/search"
 	"rhid/internal/failover/timing"
 	"rhid/internal/failover/tried"
+	"rhid/internal/sys/times"
 	"rhid/services"
 )
 
@@ -165,14 +166,14 @@ func (j judge) settledAt(pending []*cluster.NodeView) time.Time {
 	if announcing || len(pending) > 0 {
 		wait = j.settleTime()
 	}
-	settledAt := timing.Latest(j.newestRoute(), j.facts.LastWithdrawal()).Add(wait)
+	settledAt := times.Max(j.newestRoute(), j.facts.LastWithdrawal()).Add(wait)
 	// If one node's loss has ended, wait for the other nodes, whose probes may be about to pass again too.
-	settledAt = timing.Latest(settledAt, j.losses.lastEndedAt.Add(timing.RecoveryNoticed))
+	settledAt = times.Max(settledAt, j.losses.lastEndedAt.Add(timing.RecoveryNoticed))
 	if announcing || slices.ContainsFunc(pending, j.mayBeHiddenByStaleRoute) {
-		settledAt = timing.Latest(settledAt, j.staleRoutesExpire())
+		settledAt = times.Max(settledAt, j.staleRoutesExpire())
 	}
 	if announcing && j.own.ExportedSince.IsZero() { // A routing daemon may hold a route back for seconds.
-		settledAt = timing.Latest(settledAt, j.facts.AnnouncingSince.Add(j.view.Node.Config().Cluster.HandoverTimeout))
+		settledAt = times.Max(settledAt, j.facts.AnnouncingSince.Add(j.view.Node.Config().Cluster.HandoverTimeout))
 	}
 	return settledAt
 }
@@ -194,7 +195,7 @@ func (j judge) limitSettling(settledAt time.Time) time.Time {
 	for peer := range j.view.Node.Peers {
 		longestHold = max(longestHold, j.staleRouteTime(peer.Name))
 	}
-	return timing.Earliest(settledAt, began.Add(longestHold+announcerLANGaps*j.lossTime()))
+	return times.MinNonZero(settledAt, began.Add(longestHold+announcerLANGaps*j.lossTime()))
 }
 
 // mayBeHiddenByStaleRoute reports whether an announcer's own probes do not all come back to it. The routers may then prefer a stale route
@@ -216,7 +217,7 @@ func (s *Analyser) mayBeHiddenByStaleRoute(peer *cluster.NodeView) bool {
 func (s *Analyser) staleRoutesExpire() (at time.Time) {
 	for peer := range s.view.Node.Peers {
 		if since := s.routeStaleSince(peer); !since.IsZero() {
-			at = timing.Latest(at, since.Add(s.staleRouteTime(peer.Name)+timing.StaleRouteMargin))
+			at = times.Max(at, since.Add(s.staleRouteTime(peer.Name)+timing.StaleRouteMargin))
 		}
 	}
 	return at
@@ -252,5 +253,5 @@ func (j judge) convergedAt() time.Time {
 	if !j.usesBGP() || j.net.InterSiteIGP() {
 		wait = min(wait, timing.LSAInterval)
 	}
-	return timing.Latest(j.ownRouteSince(), j.net.LastUplinkRecovery()).Add(wait)
+	return times.Max(j.ownRouteSince(), j.net.LastUplinkRecovery()).Add(wait)
 }

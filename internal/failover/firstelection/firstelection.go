@@ -16,6 +16,7 @@ import (
 
 	"rhid/internal/failover/timing"
 	"rhid/internal/failover/view"
+	"rhid/internal/sys/times"
 	"rhid/services"
 )
 
@@ -54,7 +55,7 @@ func (s *Wait) firstWaitBegan() time.Time {
 	for peer := range node.LivePeers {
 		reloadedAt := node.PeerReloadedAt[peer.Name]
 		if peer.Service(s.view.Name).Code == services.CodeSettling && node.Now.Sub(reloadedAt) < timing.ReloadWait {
-			began = timing.Earliest(began, reloadedAt)
+			began = times.MinNonZero(began, reloadedAt)
 		}
 	}
 	return began

@@ -6,6 +6,7 @@ import (
 
 	"rhid/cluster"
 	"rhid/internal/failover/timing"
+	"rhid/internal/sys/times"
 	"rhid/services"
 )
 
@@ -138,7 +139,7 @@ func (s *Rater) isReturning(c *services.Candidate) bool {
 	case state.Code == services.CodeStopping:
 		return true
 	default: // The peer's proxy and sessions may still be starting.
-		justCame := s.view.Within(timing.Latest(peer.Since, peer.Started), timing.Ready)
+		justCame := s.view.Within(times.Max(peer.Since, peer.Started), timing.Ready)
 		return state.Fitness == services.Unknown || (state.Fitness < services.Trial && justCame)
 	}
 }

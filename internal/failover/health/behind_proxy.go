@@ -6,7 +6,7 @@ import (
 
 	"rhid/checks"
 	"rhid/cluster"
-	"rhid/internal/failover/timing"
+	"rhid/internal/sys/times"
 )
 
 // FailuresBehindProxy returns the backends to which this node's proxy cannot connect clients. The argument announcingSince is zero on a
@@ -30,7 +30,7 @@ func (s *Evaluator) FailuresBehindProxy(announcingSince time.Time) (failures []c
 			}
 			isCurrent := !announcingSince.IsZero() && (f.LastAt.IsZero() || f.LastAt.After(announcingSince))
 			if isCurrent && !f.Since.IsZero() {
-				failure.Since = timing.Latest(f.Since, announcingSince).Round(0)
+				failure.Since = times.Max(f.Since, announcingSince).Round(0)
 			}
 			failures = append(failures, failure)
 		}

@@ -8,6 +8,7 @@ import (
 	"rhid/cluster"
 	"rhid/internal/config/model"
 	"rhid/internal/failover/timing"
+	"rhid/internal/sys/times"
 )
 
 // This file records for how long the FRR daemons on the nodes' hosts remember the OSPF LSAs that they have flushed (withdrawn).
@@ -54,7 +55,7 @@ func (s *Facts) ForgottenAt(peer string) time.Time {
 	}
 	forgottenAt := flushedAt.Add(timing.FlushedLSAMemory)
 	if kept := s.net.KeptLSAs; kept.Since.Before(forgottenAt) {
-		return timing.Latest(forgottenAt, kept.Until)
+		return times.Max(forgottenAt, kept.Until)
 	}
 	return forgottenAt
 }

@@ -8,6 +8,7 @@ import (
 	"rhid/cluster"
 	"rhid/internal/failover/timing"
 	"rhid/internal/observe/pathprobe"
+	"rhid/internal/sys/times"
 	"rhid/services"
 )
 
@@ -132,9 +133,9 @@ func (n *Network) haveAllPeersGoneSilent() bool {
 			return false
 		case peer.Liveness != cluster.Dead:
 		case n.node.IsRemote(peer.Name):
-			remotePeerLostAt = timing.Latest(remotePeerLostAt, peer.Since)
+			remotePeerLostAt = times.Max(remotePeerLostAt, peer.Since)
 		default:
-			sitePeerLostAt = timing.Latest(sitePeerLostAt, peer.Since)
+			sitePeerLostAt = times.Max(sitePeerLostAt, peer.Since)
 		}
 	}
 	return !sitePeerLostAt.IsZero() && sitePeerLostAt.Sub(remotePeerLostAt).Abs() < n.node.Config().Cluster.LossTime
@@ -215,7 +216,7 @@ func (n *Network) HasPathToSite(site string) bool {
 // LastUplinkRecovery returns when the path to some node last came back, or zero.
 func (n *Network) LastUplinkRecovery() (last time.Time) {
 	for _, probes := range n.nodeProbes {
-		last = timing.Latest(last, probes.UplinkRecoveredAt)
+		last = times.Max(last, probes.UplinkRecoveredAt)
 	}
 	return last
 }

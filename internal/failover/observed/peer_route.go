@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"rhid/cluster"
-	"rhid/internal/failover/timing"
+	"rhid/internal/sys/times"
 )
 
 // This file records when each peer's route came and went, by this node's clock.
@@ -126,7 +126,7 @@ func (r *PeerRoute) beganUnheard(state *cluster.ServiceState) bool {
 func (s *Facts) LastWithdrawal() time.Time {
 	last := s.WithdrawnAt
 	for peer := range s.view.Node.LivePeers {
-		last = timing.Latest(last, s.Peer(peer.Name).WithdrawnAt)
+		last = times.Max(last, s.Peer(peer.Name).WithdrawnAt)
 	}
 	return last
 }

@@ -5,6 +5,7 @@ import (
 
 	"rhid/cluster"
 	"rhid/internal/failover/timing"
+	"rhid/internal/sys/times"
 )
 
 // This file says when a node that has failed is tried again.
@@ -40,7 +41,7 @@ func (t *transition) joinOrBeginRound() (entered bool) {
 	in := t.in
 	round := t.latestRound()
 	backoffEnds := t.seen.roundAt.Add(backoff(round) + t.delayByPlace())
-	due := timing.Latest(backoffEnds, in.SettledAt.Add(in.LossTime))
+	due := times.Max(backoffEnds, in.SettledAt.Add(in.LossTime))
 	if round == t.Attempt.Round && t.isStepDue(cluster.StepRetry, due) && !in.SettledAt.IsZero() {
 		round++
 	}

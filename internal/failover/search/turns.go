@@ -5,6 +5,7 @@ import (
 
 	"rhid/cluster"
 	"rhid/internal/failover/timing"
+	"rhid/internal/sys/times"
 )
 
 // This file lets the nodes make one attempt at a time, without a leader.
@@ -34,7 +35,7 @@ func (t *transition) isTurn(step cluster.AttemptStep, extraWait time.Duration, n
 		t.Attempt.Next = step
 		return false
 	}
-	start := timing.Latest(timing.Latest(t.seen.stepSince, in.SettledAt), notBefore)
+	start := times.Max(times.Max(t.seen.stepSince, in.SettledAt), notBefore)
 	return t.isStepDue(step, start.Add(extraWait+time.Duration(in.Ahead)*timing.Turn))
 }
 

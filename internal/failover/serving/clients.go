@@ -10,6 +10,7 @@ import (
 	"rhid/internal/failover/search"
 	"rhid/internal/failover/timing"
 	"rhid/internal/observe/clientwatch"
+	"rhid/internal/sys/times"
 )
 
 // This file checks whether a loss of probes affects the clients. A firewall can drop the probes while every client is served, so what the
@@ -175,7 +176,7 @@ func (s *Judge) StopWatching() { s.clients.mode = clientwatch.Off }
 
 // AwaitCheck has the clients watched until the next result of a health check that has timed out.
 func (s *Judge) AwaitCheck(dueBy time.Time) {
-	s.clients.checkDueBy = timing.Latest(s.clients.checkDueBy, dueBy)
+	s.clients.checkDueBy = times.Max(s.clients.checkDueBy, dueBy)
 }
 
 // ExaminesClients reports whether the watch of a VIP looks at its packets, so that its report also says whether this host can do that.

@@ -30,6 +30,7 @@ import (
 	"rhid/cluster"
 	"rhid/internal/failover/timing"
 	"rhid/internal/observe/clientwatch"
+	"rhid/internal/sys/times"
 )
 
 const (
@@ -135,7 +136,7 @@ func (c *Checks) Observe(vip netip.Prefix, r *clientwatch.Report, now time.Time)
 		clock := timing.At(now)
 		verdict := p.judge(&clock, l)
 		isLockedOut := c.isLockedOut(&clock, p)
-		isDueSooner := timing.Earliest(clock.Deadline(), p.deadline) != p.deadline
+		isDueSooner := times.MinNonZero(clock.Deadline(), p.deadline) != p.deadline
 		if isFirst || isDueSooner || p.lacksListener != lackedListener || verdict != p.check.Verdict || isLockedOut != p.wasLockedOut {
 			changed = true
 		}

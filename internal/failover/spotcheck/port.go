@@ -6,6 +6,7 @@ import (
 	"rhid/cluster"
 	"rhid/internal/failover/timing"
 	"rhid/internal/observe/clientwatch"
+	"rhid/internal/sys/times"
 )
 
 const (
@@ -216,15 +217,15 @@ func (p *port) count(check *cluster.SpotCheck, l *loss, now time.Time) {
 	case check.IsOutage():
 		check.Attempts = p.dropped.handshakes + p.unfinished.handshakes
 		for _, first := range []time.Time{p.dropped.run.first, p.unfinished.run.first, p.stalls.first} {
-			since = timing.Earliest(since, first)
+			since = times.MinNonZero(since, first)
 		}
 		// At a busy port, the outage is counted from the last success. Otherwise its duration would leave out the time that it took to notice the
 		// first failure.
 		if since.Sub(p.completed.last) <= failureLag {
-			since = timing.Earliest(since, p.completed.last)
+			since = times.MinNonZero(since, p.completed.last)
 		}
 	case check.IsFailure() && l != nil:
-		since = timing.Latest(l.since, p.arrivedAt)
+		since = times.Max(l.since, p.arrivedAt)
 	}
 	check.Seconds = now.Sub(since).Round(clientwatch.Interval).Seconds()
 }
@@ -262,7 +263,7 @@ func (p *port) hasFailed(clock *timing.Clock, l *loss) bool {
 		return false
 	}
 	if p.isProven {
-		lastFailure := timing.Latest(p.stalls.last, timing.Latest(p.dropped.run.last, p.unfinished.run.last))
+		lastFailure := times.Max(p.stalls.last, times.Max(p.dropped.run.last, p.unfinished.run.last))
 		return clock.Within(lastFailure, failureLife)
 	}
 	if p.dropsBusyClients(clock) {
@@ -279,7 +280,7 @@ func (p *port) hasFailed(clock *timing.Clock, l *loss) bool {
 		mayBeStrangers = l.hasConnected() || awaitsClients
 	}
 	suspect := connectionsFail || (handshakesFail && !mayBeStrangers) || p.failsBesideConnections(now)
-	return suspect && clock.Elapsed(timing.Latest(p.watchedSince, p.completed.last), clientPause)
+	return suspect && clock.Elapsed(times.Max(p.watchedSince, p.completed.last), clientPause)
 }
 
 // failsBesideConnections reports whether new clients fail in a way that counts even while established connections work. That is so if the
@@ -310,7 +311,7 @@ func (p *port) followsStream(f *failures) bool {
 
 // wasFull reports whether the accept queue has been full while the handshakes failed.
 func (p *port) wasFull() bool {
-	lastFailure := timing.Latest(p.dropped.run.last, p.unfinished.run.last)
+	lastFailure := times.Max(p.dropped.run.last, p.unfinished.run.last)
 	return !p.fullAt.IsZero() && lastFailure.Sub(p.fullAt) < clientPause
 }
 
@@ -319,7 +320,7 @@ func (p *port) wasFull() bool {
 // Older connections do not show that a new client can connect. If they are all that has worked, and lost probes or dropped handshakes
 // suggest that new clients fail, the result is unknown.
 func (p *port) success(clock *timing.Clock) cluster.ClientVerdict {
-	last := timing.Latest(p.completed.last, p.workedAt)
+	last := times.Max(p.completed.last, p.workedAt)
 	if !clock.Within(last, min(max(3*p.usualPause, minSuccessLife), maxSuccessLife)) {
 		return ""
 	}

@@ -1,7 +1,11 @@
 // Package timing holds the failover engine's durations, the clock that its rules read, and its timer queue.
 package timing
 
-import "time"
+import (
+	"time"
+
+	"rhid/internal/sys/times"
+)
 
 // Clock is the time of one evaluation. The methods Elapsed, Within and WakeAt have a side effect: they record the earliest deadline that
 // they were asked about, and the engine evaluates the service again at that time. A rule that waits is therefore always run when its wait
@@ -34,14 +38,14 @@ func (c *Clock) Within(start time.Time, d time.Duration) bool {
 // WakeAt asks for another evaluation no later than t, unless t has passed.
 func (c *Clock) WakeAt(t time.Time) {
 	if t.After(c.Now) {
-		c.deadline = Earliest(c.deadline, t)
+		c.deadline = times.MinNonZero(c.deadline, t)
 	}
 }
 
 // Deadline returns when the next evaluation is due even if nothing happens; zero for never.
 func (c *Clock) Deadline() time.Time {
 	if c.recheck {
-		return Earliest(c.deadline, c.Now.Add(FollowUp))
+		return times.MinNonZero(c.deadline, c.Now.Add(FollowUp))
 	}
 	return c.deadline
 }
@@ -63,20 +67,4 @@ func (c *Clock) TrackSince(since *time.Time, condition bool) {
 	} else if since.IsZero() {
 		*since = c.Now
 	}
-}
-
-// Earliest returns the earlier of two deadlines, where zero means never.
-func Earliest(a, b time.Time) time.Time {
-	if a.IsZero() || (!b.IsZero() && b.Before(a)) {
-		return b
-	}
-	return a
-}
-
-// Latest returns the later of two times.
-func Latest(a, b time.Time) time.Time {
-	if b.After(a) {
-		return b
-	}
-	return a
 }

@@ -17,20 +17,3 @@ func TestTrackSinceKeepsTheStartOfACondition(t *testing.T) {
 		}
 	}
 }
-
-func TestEarliestAndLatestSkipAZeroTime(t *testing.T) {
-	never := time.Time{}
-	early := time.Unix(1, 0)
-	late := time.Unix(2, 0)
-	for _, tt := range []struct{ a, b, earliest, latest time.Time }{
-		{never, never, never, never},
-		{never, early, early, early},
-		{early, never, early, early},
-		{early, late, early, late},
-		{late, early, early, late},
-	} {
-		if earliest, latest := Earliest(tt.a, tt.b), Latest(tt.a, tt.b); !earliest.Equal(tt.earliest) || !latest.Equal(tt.latest) {
-			t.Errorf("%v and %v: the earliest is %v, and the latest %v", tt.a, tt.b, earliest, latest)
-		}
-	}
-}

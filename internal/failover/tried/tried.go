@@ -12,6 +12,7 @@ import (
 	"rhid/internal/failover/observed"
 	"rhid/internal/failover/timing"
 	"rhid/internal/failover/view"
+	"rhid/internal/sys/times"
 	"rhid/services"
 )
 
@@ -77,7 +78,7 @@ func (s *Record) forgetOldPlaces() {
 			a.lastAt = s.view.Now
 		}
 		s.view.TrackSince(&a.servesSince, s.view.Reported(a.node).IsExported())
-		if !a.servesSince.IsZero() && s.view.Elapsed(timing.Latest(a.servesSince, a.lastAt), timing.GapMemory) {
+		if !a.servesSince.IsZero() && s.view.Elapsed(times.Max(a.servesSince, a.lastAt), timing.GapMemory) {
 			ended = append(ended, a.sign)
 		}
 	}

@@ -7,7 +7,7 @@ import (
 
 	"rhid/internal/api/alarm"
 	"rhid/internal/api/control"
-	"rhid/internal/failover/timing"
+	"rhid/internal/sys/times"
 )
 
 // withFailuresBehindProxy adds the alarm clients-failing while a proxy has failed to connect its clients for long. If that alarm is raised
@@ -68,8 +68,8 @@ func (s *Snapshot) failsBehindProxySince(r *Service) (earliest time.Time) {
 	}
 	for _, w := range s.reports(r).Live {
 		if since, fails := w.State.FailsBehindProxy(); fails {
-			earliest = timing.Earliest(earliest, since)
+			earliest = times.MinNonZero(earliest, since)
 		}
 	}
-	return timing.Earliest(earliest, r.BehindProxy.Since) // The sender's clock may be ahead.
+	return times.MinNonZero(earliest, r.BehindProxy.Since) // The sender's clock may be ahead.
 }

@@ -14,6 +14,7 @@ import (
 	"rhid/internal/api/control"
 	"rhid/internal/failover/delivery"
 	"rhid/internal/failover/timing"
+	"rhid/internal/sys/times"
 	"rhid/services"
 )
 
@@ -52,7 +53,7 @@ func (s *Snapshot) withPathFilter(r *Service, alarms []control.Alarm) []control.
 	}
 	isRaised := func(a control.Alarm) bool { return a.Code == control.AlarmProbesFiltered && a.Service == r.Model.Name }
 	if i := slices.IndexFunc(alarms, isRaised); i >= 0 {
-		alarms[i].Since = timing.Earliest(alarms[i].Since, filter.Since)
+		alarms[i].Since = times.MinNonZero(alarms[i].Since, filter.Since)
 		return alarms
 	}
 	detail := fmt.Sprintf("a filter drops path probes: %s from %s", filter.VIP, strings.Join(filter.Nodes, ", "))

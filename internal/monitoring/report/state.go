@@ -12,8 +12,8 @@ import (
 	"rhid/internal/api/alarm"
 	"rhid/internal/api/control"
 	"rhid/internal/failover/delivery"
-	"rhid/internal/failover/timing"
 	"rhid/internal/sys/prose"
+	"rhid/internal/sys/times"
 	"rhid/services"
 )
 
@@ -202,7 +202,7 @@ func unroutedEvidence(r *Service) (control.ServiceState, control.Basis) {
 
 // failingSince returns the earliest sign of a service's present failure.
 func (s *Snapshot) failingSince(r *Service) time.Time {
-	since := timing.Earliest(s.clientsFailSince(r), r.RefusedSince)
+	since := times.MinNonZero(s.clientsFailSince(r), r.RefusedSince)
 	if since.IsZero() && keepsFailedRoute(r) && len(r.Redundancy.Faults) > 0 {
 		return lastFault(r)
 	}
@@ -211,12 +211,12 @@ func (s *Snapshot) failingSince(r *Service) time.Time {
 
 // clientsFailSince returns since when probes or clients show a service to fail, or zero.
 func (s *Snapshot) clientsFailSince(r *Service) time.Time {
-	since := timing.Earliest(timing.Earliest(r.Unreachable, r.ClientsSince), r.PartialLoss.Since)
-	since = timing.Earliest(since, s.failsBehindProxySince(r))
+	since := times.MinNonZero(times.MinNonZero(r.Unreachable, r.ClientsSince), r.PartialLoss.Since)
+	since = times.MinNonZero(since, s.failsBehindProxySince(r))
 	if !r.ClientsSince.IsZero() { // A spot check says for how long the clients had failed when it found them failing.
 		for _, w := range s.reports(r).Live {
 			for _, check := range w.State.SpotChecks {
-				since = timing.Earliest(since, r.ClientsSince.Add(-time.Duration(check.Seconds*float64(time.Second))))
+				since = times.MinNonZero(since, r.ClientsSince.Add(-time.Duration(check.Seconds*float64(time.Second))))
 			}
 		}
 	}
@@ -232,7 +232,7 @@ func (s *Snapshot) Onset(a *control.Alarm) time.Time {
 		return time.Time{}
 	}
 	if r := s.serviceOf(a); r != nil {
-		return timing.Earliest(timing.Earliest(a.Since, r.Downtime.SeriesBegan), s.clientsFailSince(r))
+		return times.MinNonZero(times.MinNonZero(a.Since, r.Downtime.SeriesBegan), s.clientsFailSince(r))
 	}
 	return a.Since
 }

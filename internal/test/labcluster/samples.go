@@ -25,22 +25,6 @@ func (s Samples) String() string {
 // percentile returns the nearest-rank percentile p of the sorted samples.
 func (s Samples) percentile(p int) time.Duration { return s[(len(s)*p+99)/100-1] }
 
-// Earliest returns the earlier of two times, and ignores the zero time.
-func Earliest(a, b time.Time) time.Time {
-	if a.IsZero() || (!b.IsZero() && b.Before(a)) {
-		return b
-	}
-	return a
-}
-
-// Latest returns the later of two times.
-func Latest(a, b time.Time) time.Time {
-	if b.After(a) {
-		return b
-	}
-	return a
-}
-
 // Runs returns the number of repetitions.
 func Runs(t *testing.T) int {
 	t.Helper()

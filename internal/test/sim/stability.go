@@ -6,6 +6,7 @@ import (
 
 	"rhid/internal/api/control"
 	"rhid/internal/failover/timing"
+	"rhid/internal/sys/times"
 	"rhid/services"
 )
 
@@ -161,7 +162,7 @@ func (c *client) judgeMove() {
 	case c.server != nil && c.server == s.home:
 		s.interrupted = false
 		if allowed && c.vip.pending > 0 {
-			s.mayMoveBy = timing.Latest(s.mayMoveBy, w.Now().Add(outageWindow))
+			s.mayMoveBy = times.Max(s.mayMoveBy, w.Now().Add(outageWindow))
 		} else if s.moved {
 			s.mayMoveBy = time.Time{}
 			s.moved = false

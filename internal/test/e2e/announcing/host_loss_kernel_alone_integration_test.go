@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"rhid/internal/sys/times"
 	"rhid/internal/test/lab"
 	"rhid/internal/test/labcluster"
 )
@@ -100,7 +101,7 @@ func (s *hostLossLab) lastLoss(w *lab.FIBWatch) time.Time {
 	for _, e := range w.Events() {
 		lb := slices.ContainsFunc(e.Hops, func(r lab.KernelRoute) bool { return r.Dev == "eth1" })
 		if isDelete(e) || !lb {
-			at = labcluster.Earliest(at, e.At)
+			at = times.MinNonZero(at, e.At)
 		} else {
 			at = time.Time{}
 		}

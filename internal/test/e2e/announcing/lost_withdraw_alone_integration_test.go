@@ -12,6 +12,7 @@ import (
 
 	"rhid/announce"
 	"rhid/internal/api/control"
+	"rhid/internal/sys/times"
 	"rhid/internal/test/lab"
 	"rhid/internal/test/labcluster"
 )
@@ -242,7 +243,7 @@ func (s *lostWithdrawLab) there(node, vip string) (sum time.Duration) {
 	for _, e := range s.watches[node][vip].Events() {
 		switch {
 		case !isDelete(e):
-			since = labcluster.Earliest(since, e.At)
+			since = times.MinNonZero(since, e.At)
 		case !since.IsZero():
 			sum += e.At.Sub(since)
 			since = time.Time{}

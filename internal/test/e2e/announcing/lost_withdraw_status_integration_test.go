@@ -11,6 +11,7 @@ import (
 
 	"rhid/announce"
 	"rhid/internal/api/control"
+	"rhid/internal/sys/times"
 	"rhid/internal/test/lab"
 	"rhid/internal/test/labcluster"
 )
@@ -119,7 +120,7 @@ func (s *lostWithdrawLab) goneBy(router, vip, what string, back time.Time, bound
 	var at time.Time
 	for _, e := range w.Events() {
 		if isDelete(e) {
-			at = labcluster.Latest(at, e.At)
+			at = times.Max(at, e.At)
 		}
 	}
 	s.judge(fmt.Sprintf("%s → %s gone from %s", what, vip, router), at.Sub(back), bound)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"rhid/internal/api/control"
+	"rhid/internal/sys/times"
 	"rhid/internal/test/lab"
 	"rhid/internal/test/labcluster"
 )
@@ -139,7 +140,7 @@ func (s *siteLab) calm(watches ...*lab.FIBWatch) {
 		last := began
 		for _, w := range watches {
 			for _, e := range w.Events() {
-				last = labcluster.Latest(last, e.At)
+				last = times.Max(last, e.At)
 			}
 		}
 		return time.Since(last) > 6*time.Second

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"rhid/internal/sys/times"
 	"rhid/internal/test/lab"
 	"rhid/internal/test/labcluster"
 )
@@ -153,13 +154,13 @@ func (s *withdrawOrderLab) order(svc *bankService, vip string) withdrawSequence 
 	for _, w := range bankUplinks(svc.via) {
 		left := s.wire.Wait("the withdraw of "+vip+" to "+w.router, withdrawLimit, w.withdraws(vip)).At
 		o.left[w.router] = left
-		o.first = labcluster.Earliest(o.first, left)
-		o.released = labcluster.Latest(o.released, left)
+		o.first = times.MinNonZero(o.first, left)
+		o.released = times.Max(o.released, left)
 		s.gone(&o, w.router, vip)
 	}
 	s.gone(&o, "branch", vip)
 	if svc.via == "kernel" { // complete once rhid's own route is deleted
-		o.released = labcluster.Earliest(o.first, host.Wait("no longer announced", withdrawLimit, isDelete).At)
+		o.released = times.MinNonZero(o.first, host.Wait("no longer announced", withdrawLimit, isDelete).At)
 	}
 	return o
 }
@@ -170,12 +171,12 @@ func (s *withdrawOrderLab) gone(o *withdrawSequence, node, vip string) {
 	s.WaitFor(vip+" gone from "+node, withdrawLimit, func() bool { return len(s.Node(node).Kernel(vip)) == 0 })
 	s.watches[node][vip].WaitGone(withdrawLimit)
 	for _, e := range s.watches[node][vip].Events() {
-		o.change = labcluster.Earliest(o.change, e.At)
+		o.change = times.MinNonZero(o.change, e.At)
 		if isDelete(e) {
-			o.fib[node] = labcluster.Latest(o.fib[node], e.At)
+			o.fib[node] = times.Max(o.fib[node], e.At)
 		}
 	}
-	o.last = labcluster.Latest(o.last, o.fib[node])
+	o.last = times.Max(o.last, o.fib[node])
 }
 
 // judge checks the order of one VIP's steps and the clients' results.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"rhid/internal/failover/timing"
+	"rhid/internal/sys/times"
 	"rhid/internal/test/lab"
 	"rhid/internal/test/labcluster"
 )
@@ -30,7 +31,7 @@ func (p *pair) failedBeforePage(client *lab.Prober) (failed time.Duration) {
 	p.t.Helper()
 	pagedAt := time.Unix(0, 0).Add(p.query(`min(min_over_time(timestamp(ALERTS{alertstate="firing",severity="critical"})[5m:1s]))`))
 	for _, outage := range labcluster.Outages(client.Attempts()) {
-		failed += max(0, timing.Earliest(outage.To, pagedAt).Sub(outage.From))
+		failed += max(0, times.MinNonZero(outage.To, pagedAt).Sub(outage.From))
 	}
 	return failed
 }

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"rhid/internal/sys/times"
 	"rhid/internal/test/lab"
 	"rhid/internal/test/labcluster"
 )
@@ -153,7 +154,7 @@ func (l *ospfLab) reaction(v ospfVIP, began time.Time) time.Duration {
 		e := l.seen[other].Wait("deleted", ospfUp, func(e lab.FIBEvent) bool {
 			return e.At.After(began) && e.Kind == lab.FIBDelete && e.Hops[0].Proto != rhidProtocol
 		})
-		gone = labcluster.Latest(gone, e.At)
+		gone = times.Max(gone, e.At)
 	}
 	own := l.seen[v].Wait("added by rhid", ospfUp, func(e lab.FIBEvent) bool {
 		return e.At.After(began) && e.Kind == lab.FIBAdd && e.Hops[0].Proto == rhidProtocol
@@ -167,7 +168,7 @@ func (l *ospfLab) rested() {
 	var last time.Time
 	for _, v := range l.vips {
 		for _, e := range l.via[v].Events() {
-			last = labcluster.Latest(last, e.At)
+			last = times.Max(last, e.At)
 		}
 	}
 	<-time.After(max(ospfTrial, time.Until(last.Add(ospfRest))))
