@@ -72,7 +72,7 @@ func (s *service) assess(shared *surroundings) services.State {
 	s.route.UndoFailedMove(asked.Move)
 
 	// 9. Update the health if a server's slow start has ended, a failure or return of the proxy's servers is being delayed (see
-	// AwaitsOtherProxies), or an indirect failure is being overruled. Events bring all other changes.
+	// TrackWaitForProxies), or an indirect failure is being overruled. Events bring all other changes.
 	if s.view.Elapsed(s.health.Outcome.Next, 0) || s.proxy.OverrulesHealth() {
 		s.updateHealth()
 		s.view.WakeAt(s.health.Outcome.Next)
@@ -113,7 +113,8 @@ func (s *service) applyCommands() override.Requests {
 		hadUnsteadyRoute, hadUnsteadyServers := s.route.ForgetDiversions(), s.proxy.ForgetServerLosses()
 		wasUnsteady = hadUnsteadyRoute || hadUnsteadyServers
 	}
-	if s.holdDown.AwaitsEarlierFailback(asked.Failback) || wasUnsteady || wasRuledOut {
+	awaitsEarlierNode := s.holdDown.TrackFailbackRequest(asked.Failback)
+	if awaitsEarlierNode || wasUnsteady || wasRuledOut {
 		asked.Failback = false
 	}
 	// The request stays open until this node is healthy, has its proxy, and is no longer blocked.
@@ -132,8 +133,8 @@ func (s *service) applyCommands() override.Requests {
 func (s *service) updateFitness(network evidence.Summary, shared *surroundings) services.State {
 	term, _ := s.route.Term()
 	shift := s.last.Plan.Shift
-	exit := s.proxy.ExitedProxy()
-	backups := cmp.Or(s.proxy.YieldsOnBackups(), s.proxy.YieldsForFailingClients())
+	exit := s.proxy.TrackExit()
+	backups := cmp.Or(s.proxy.TrackBackupServers(), s.proxy.TrackFailingBackends())
 	in := fitness.Input{
 		Announcing:        s.last.Act.Announcing(),
 		Shifting:          shift != nil,
@@ -141,8 +142,8 @@ func (s *service) updateFitness(network evidence.Summary, shared *surroundings) 
 		Term:              term,
 		TookOverFrom:      s.last.TookOverFrom,
 		Plan:              s.last.Plan,
-		Demotion:          cmp.Or(s.health.Demotion(), backups, s.route.YieldsForUnsteadyRoute()),
-		SiteHasLeft:       s.proxy.AwaitsFailbackOfSite(),
+		Demotion:          cmp.Or(s.health.Demotion(), backups, s.route.TrackUnsteadyRoute()),
+		SiteHasLeft:       s.proxy.TrackFailbackOfSite(),
 		Overload:          shared.overload,
 		Export:            s.export.Obstacles(s.last.Act),
 		Network:           network,
@@ -156,7 +157,7 @@ func (s *service) updateFitness(network evidence.Summary, shared *surroundings) 
 		RuledOut:          s.evidence.Tried().IsRuledOut(),
 		GivesWay:          s.givesWayToLastResort(),
 		Listens:           s.contact.Listens(),
-		SharedFailure:     s.holdDown.SharesFailure() || s.proxy.FailsWithoutClients(),
+		SharedFailure:     s.holdDown.TrackSharedFailure() || s.proxy.FailsWithoutClients(),
 		Recovered:         s.serving.SearchAction().HoldDown,
 		InDrill:           shared.drills.Affects(s.view.Name),
 		Victim:            shared.drills.IsVictim(s.view.Name),
@@ -173,12 +174,12 @@ func (s *service) updateFitness(network evidence.Summary, shared *surroundings) 
 	s.firstElection.WithholdFitness(&state)
 	s.route.ReturnBehindSuccessor(state.Fitness)
 	s.proxy.DoubtServers(&state)
-	s.proxy.DescribeProxy(&state, &in)
+	s.proxy.TrackPresence(&state, &in)
 	state.Depends = services.Dependency(s.health.Outcome.Blame)
 	state.Penalty = s.health.Penalty
 	state.OnBackups = backups.Code != "" || (in.SiteHasLeft && state.Fitness == services.Trial)
 	state.Shift = s.shift.Progress(&s.view, !in.Announcing && !in.Victim)
-	s.colocation.Describe(&state, in.Export.Overdue)
+	s.colocation.Update(&state, in.Export.Overdue)
 	state.Retrying = s.export.Retrying
 	s.route.DescribeTerm(&state)
 	return state
@@ -193,11 +194,11 @@ func (s *service) updateHealth() {
 	if result.GroupRecovered || standbyImproved {
 		s.fitness.StartHoldDown(fitness.HealthImproved)
 	}
-	if s.proxy.StaysDespiteIndirectFailure(result) {
+	if stays := s.proxy.TrackIndirectFailure(result); stays {
 		result.Health = services.HealthUp
 		result.Reason.Code = services.CodeHealthy
 	}
-	if s.proxy.AwaitsOtherProxies(result) {
+	if waits := s.proxy.TrackWaitForProxies(result); waits {
 		return
 	}
 	s.fitness.ObserveHealth(result.Health, result.Reason)

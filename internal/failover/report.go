@@ -61,7 +61,7 @@ func (e *Engine) updateProbes(s *service) {
 
 // requestServerTests asks the service's health checks to test the backends that are newly suspected.
 func (e *Engine) requestServerTests(s *service) {
-	for _, backend := range s.proxy.BackendsToTest(e.failedBackends[s.view.Name]) {
+	for _, backend := range s.proxy.UpdateSuspects(e.failedBackends[s.view.Name]) {
 		for _, check := range s.health.ProxyChecks() {
 			e.effects.ServerTests = append(e.effects.ServerTests, ServerTest{Check: check, Backend: backend})
 		}
@@ -96,7 +96,8 @@ func (e *Engine) trackAlarms(s *service) {
 	s.alarms.TrackPartialLoss(&s.view)
 	s.alarms.TrackBehindProxy(&s.view)
 	s.alarms.TrackActiveServers(&s.view, s.health.OnBackups() && s.last.Act.Announcing())
-	s.alarms.TrackShortage(&s.view, &current, e.ready && !s.contact.MayBeServedUnheard(e.network) && !isLeft)
+	mayReportShortage := e.ready && !s.contact.TrackUnheardService(e.network) && !isLeft
+	s.alarms.TrackShortage(&s.view, &current, mayReportShortage)
 	s.alarms.TrackRedundancy(&s.view, &s.last.Plan, s.health.UnderMaintenance)
 	if !s.view.Remote {
 		s.alarms.TrackFailover(&s.view, &s.last.Plan, s.route.Describe(s.last.State).Tentative, e.drills.Failed)

@@ -51,7 +51,7 @@ func (s *Member) ForgetFaults() {
 	s.recoveredAt = time.Time{}
 }
 
-// Describe decides when the healthy services of a colocated group follow a service that has failed, and when they return.
+// Update decides when the healthy services of a colocated group follow a service that has failed, and when they return.
 //
 // The services of a colocated group, its members, run in the same site. When one member fails at its active node, the healthy members
 // follow that member FaultSpread (5 s) later. The healthy members do not follow to a site in which some member is under flap damping, or
@@ -63,7 +63,7 @@ func (s *Member) ForgetFaults() {
 // members again and again.
 //
 // Scripts: group-member-fails-everywhere, group-member-keeps-failing, group-moves-once, group-check-flaps.
-func (s *Member) Describe(state *services.State, exportOverdue bool) {
+func (s *Member) Update(state *services.State, exportOverdue bool) {
 	if s.last.Plan.Placement == nil {
 		return
 	}

@@ -11,7 +11,7 @@ import (
 //
 // Capability: reporting.
 
-// MayBeServedUnheard decides whether a node that knows of no active node suppresses the report of an outage.
+// TrackUnheardService decides whether a node that knows of no active node suppresses the report of an outage.
 //
 // The node reports no outage if a candidate is unheard, and either this node's own link or router is silent, or another host answers this
 // node's probes. The unheard node may then be serving. This node's link or router counts as silent until Rejoin (3 s) after it answers
@@ -20,7 +20,7 @@ import (
 // Without this rule, a node that is cut off would raise a critical alarm for a service whose clients are served.
 //
 // Scripts: cut-off-node-claims-no-outage, returning-site-claims-no-outage.
-func (s *Tracker) MayBeServedUnheard(network *observed.Network) bool {
+func (s *Tracker) TrackUnheardService(network *observed.Network) bool {
 	isSilent := network.OwnLinkDown() || (s.episode.listens && network.RouterSilent())
 	if s.silence.ongoing && !isSilent {
 		s.silence.endedAt = s.view.Now

@@ -65,7 +65,7 @@ func (s *Rater) trackSetbacks(in *Input) {
 //
 // An incident lasts from a node's first fault until the node has no fault left, and adds one penalty. A proxy that lacks its active servers
 // has a fault, even before the node gives way for it. If all nodes come to share the failure, that penalty is taken back (see
-// SharesFailure), and the rest of the incident adds no other.
+// TrackSharedFailure), and the rest of the incident adds no other.
 //
 // Without this rule, servers that stop in one site after the other would damp the first site's nodes, which are on backup servers twice.
 //

@@ -47,7 +47,7 @@ func NewKeeper(in *serving.Stages, judge *serving.Judge) Keeper {
 // FailbackIsPending reports whether an operator's fail-back has yet to take effect on this node.
 func (s *Keeper) FailbackIsPending() bool { return s.failbackAsked }
 
-// AwaitsEarlierFailback decides when an operator's fail-back takes effect on this node.
+// TrackFailbackRequest decides when an operator's fail-back takes effect on this node.
 //
 // The command reaches every node at about the same time. A node waits for at most Rejoin (3 s) while a peer that comes earlier in the
 // takeover order has not yet ended its own hold-down, step-down or block.
@@ -55,7 +55,7 @@ func (s *Keeper) FailbackIsPending() bool { return s.failbackAsked }
 // Without this rule, the second node of a site would announce before it heard that the first node is ready, and clients would move twice.
 //
 // Scripts: failback-in-order, failback-right-after-repair.
-func (s *Keeper) AwaitsEarlierFailback(asked bool) bool {
+func (s *Keeper) TrackFailbackRequest(asked bool) bool {
 	s.failbackAsked = asked
 	s.view.TrackSince(&s.failbackAskedAt, asked && !s.serving.IsBlocked())
 	if !asked {

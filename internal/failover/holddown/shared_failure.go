@@ -6,7 +6,7 @@ import "rhid/services"
 //
 // Capability: rejoining.
 
-// SharesFailure decides whether this node's present failure counts towards its damping.
+// TrackSharedFailure decides whether this node's present failure counts towards its damping.
 //
 // The failure does not count if the other nodes share it, because it is then not this node's fault. A failed health check is shared if the
 // service is down on every live peer. A loss of the routers is shared if some live peer reports that it has lost its routers too, and no
@@ -15,7 +15,7 @@ import "rhid/services"
 // Without this rule, the restart of a router or of the servers would damp the nodes that use them, although none of those nodes has failed.
 //
 // Scripts: router-restarts, shared-servers-restart.
-func (s *Keeper) SharesFailure() bool {
+func (s *Keeper) TrackSharedFailure() bool {
 	var inSite, anywhere routerTally
 	for peer := range s.view.Node.LivePeers {
 		state := peer.Service(s.view.Name)

@@ -21,14 +21,14 @@ type clientsBehindProxy struct {
 	lacksSince      time.Time // since when another node has had servers for more backends than this one
 	yieldsSince     time.Time
 
-	suspected []string // the backends that BackendsToTest found in the last evaluation
+	suspected []string // the backends that UpdateSuspects found in the last evaluation
 
 	restored  []string  // the backends that had failed the test before a restart, until this daemon has its own result
 	healthyAt time.Time // since when the health checks have passed
 }
 
-// YieldsForFailingClients returns why this node gives way for a backend without servers, or the zero value.
-func (s *Monitor) YieldsForFailingClients() services.Reason {
+// TrackFailingBackends returns why this node gives way for a backend without servers, or the zero value.
+func (s *Monitor) TrackFailingBackends() services.Reason {
 	behind := &s.behindProxy
 	behind.yieldsFor = s.portLacksServers(behind.yieldsFor != "")
 	if len(behind.restored) > 0 && !s.last.Act.Announcing() {
@@ -47,9 +47,9 @@ func (s *Monitor) FailuresBehindProxy() []cluster.ProxyFailure {
 	return failures[:min(len(failures), cluster.MaxProxyFailures)]
 }
 
-// BackendsToTest returns each backend that has newly failed the test at an announcer, at a site peer, or here before a
-// restart. A standby has no clients whose failures could raise the suspicion, and must not take over with the same dead servers.
-func (s *Monitor) BackendsToTest(stored []string) (backends []string) {
+// UpdateSuspects returns each backend that has newly failed the test at an announcer, at a site peer, or here before a restart.
+// A standby has no clients whose failures could raise the suspicion, and must not take over with the same dead servers.
+func (s *Monitor) UpdateSuspects(stored []string) (backends []string) {
 	behind := &s.behindProxy
 	suspected := slices.Clone(stored)
 	for peer := range s.view.Node.LivePeers {

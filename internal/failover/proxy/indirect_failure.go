@@ -22,7 +22,7 @@ type indirectFailure struct {
 	stays      bool // This node keeps the service in spite of it.
 }
 
-// StaysDespiteIndirectFailure decides whether an announcer keeps the service although a health check is down.
+// TrackIndirectFailure decides whether an announcer keeps the service although a health check is down.
 //
 // A limit on errors, a passive check and a stall of less than 3 s are indirect signs, so tried.MayMoveFor limits the moves for them.
 // When the sign has followed the service and no place is left to try, the node counts as healthy, and reports that its clients fail.
@@ -30,7 +30,7 @@ type indirectFailure struct {
 // Without this rule, the service would go round the nodes for ever and page nobody, because a standby has no clients and always passes.
 //
 // Scripts: errors-follow-the-service, every-proxy-stalls.
-func (s *Monitor) StaysDespiteIndirectFailure(result health.Result) bool {
+func (s *Monitor) TrackIndirectFailure(result health.Result) bool {
 	const longestDetail = 200
 	f := &s.indirect
 	if result.IndirectCause == "" {

@@ -40,7 +40,7 @@ type serverLosses struct {
 // s), or until a loss ends that was long enough to act on by itself. The argument isLost says that the servers are lost now, and awaitsPeer
 // that a site peer may yet notice.
 //
-// Without this rule, each return of a server in a crash loop would restart the wait of YieldsOnBackups, beside a healthy site.
+// Without this rule, each return of a server in a crash loop would restart the wait of TrackBackupServers, beside a healthy site.
 //
 // Scripts: servers-crash-in-a-loop, shared-servers-restart, restarted-servers-keep-the-order.
 func (s *Monitor) serversKeepFailing(isLost, awaitsPeer bool) bool {

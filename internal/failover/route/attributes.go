@@ -25,7 +25,7 @@ func (s *Controller) updateRoute(around *Surroundings) (changed bool) {
 	if situation.Reason == rank.NotYetLowered || s.takeover.Displaced() != "" {
 		situation.Mark = rank.Unmarked
 	}
-	if s.contact.RouterIsLost() { // See LeavesStallToOtherSite for why the route may stay.
+	if s.contact.RouterIsLost() { // See DecideOnStall for why the route may stay.
 		situation.Mark = rank.Draining
 	}
 	route := routeOf(actionFor(&s.plan, s.view.Node), &situation)

@@ -208,7 +208,7 @@ func (s *Controller) outlastFailedPeers() {
 // Scripts: last-resort-yields-and-rests, kept-route-is-uncovered.
 func (s *Controller) withholdLastResort(d *services.Decision) (withheld bool) {
 	uncovers := s.serving.Uncovers() && d.Degraded
-	yields := s.leavesToUnheardNode(d) || uncovers || s.contact.LeavesStallToOtherSite(len(s.serving.Clients().Failed) > 0)
+	yields := s.leavesToUnheardNode(d) || uncovers || s.contact.DecideOnStall(len(s.serving.Clients().Failed) > 0)
 	electedWhileListening := s.contact.Listens() && d.Verdict == services.Announce
 	if !yields && !electedWhileListening && !s.contact.GivesBack() {
 		return false

@@ -81,9 +81,9 @@ func (s *Controller) trackObservers() (isDiverted bool) {
 
 const unsteadyRoute = "the routers keep losing its route"
 
-// YieldsForUnsteadyRoute returns why this node gives way for a route that comes and goes, or the zero value; see
+// TrackUnsteadyRoute returns why this node gives way for a route that comes and goes, or the zero value; see
 // evidence.routeKeepsFailing.
-func (s *Controller) YieldsForUnsteadyRoute() services.Reason {
+func (s *Controller) TrackUnsteadyRoute() services.Reason {
 	isSoleActive := s.isActive() && s.view.Model.Conf.AnnouncersN() == 1 && s.plan.Shift == nil && !s.plan.Degraded
 	s.routeUnsteadySince = s.routeKeepsFailing(isSoleActive)
 	if s.routeUnsteadySince.IsZero() {
