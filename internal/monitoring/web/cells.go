@@ -6,6 +6,7 @@ import (
 
 	"rhid/cluster"
 	"rhid/internal/api/control"
+	"rhid/internal/monitoring/report"
 	"rhid/services"
 )
 
@@ -100,23 +101,12 @@ func markReadiness(at map[string]*cell, s *control.Service) {
 		}
 		c.Readiness = r
 		isBlocked := r.State == control.StandbyBlocked
-		c.DropsProbe = !isBlocked && dropsFailingPort(r, s)
+		c.DropsProbe = !isBlocked && report.DropsFailingPort(r, s)
 		isStandby := c.Word == "next" || c.Word == services.Ready.String() || c.Word == services.Trial.String()
 		if isStandby && (isBlocked || c.DropsProbe) {
 			c.Word = "unready"
 		}
 	}
-}
-
-// dropsFailingPort reports whether a standby drops the standby probe of a port at which the service's clients fail.
-// A dropped probe alone proves nothing, because an allow list may drop it and admit every client.
-func dropsFailingPort(r *control.Readiness, s *control.Service) bool {
-	return slices.ContainsFunc(r.Ports, func(port control.PortReadiness) bool {
-		failsThere := func(e control.Evidence) bool {
-			return e.Fails() && e.VIP == port.VIP && e.Port == port.Port && e.UDP == port.UDP
-		}
-		return port.Reason == string(cluster.StandbyDrops) && slices.ContainsFunc(s.Evidence, failsThere)
-	})
 }
 
 // markCandidates shows the election: who is chosen, who is the first standby, and the fitness of the others.
@@ -196,63 +186,12 @@ func handoverWord(state cluster.Handover) string {
 
 // markClients shows how the clients fare at each active node, and at any other node at which they fail.
 func markClients(at map[string]*cell, s *control.Service) {
-	failing := failingNodes(s)
-	served := s.ServedAt()
 	for node, to := range at {
 		isSoleRoute := len(s.Holders) == 1 && s.Holders[0].Node == node
-		isActive := to.Word == "holder" || isSoleRoute
-		switch {
-		case !isActive && !slices.Contains(s.FailingAt(), node):
-		case slices.Contains(failing, node) && slices.Contains(served, node):
-			to.Clients = control.DeliveryPartial
-		case slices.Contains(failing, node):
-			to.Clients = control.DeliveryFailed
-		case isShownToServe(s, node):
-			to.Clients = control.DeliveryServed
-		default:
-			to.Clients = control.DeliveryUnverified
+		if to.Word == "holder" || isSoleRoute || slices.Contains(s.FailingAt(), node) {
+			to.Clients = report.DeliveryAt(s, node)
 		}
 	}
-}
-
-// failingNodes returns the nodes at which a service's clients fail. Lost probes name no node, so they count against the announcing
-// nodes that are not seen to serve, or else against all.
-func failingNodes(s *control.Service) []string {
-	if named := s.FailingAt(); named != nil || !s.Delivered().Fails() {
-		return named
-	}
-	served := s.ServedAt()
-	var all, unproven []string
-	for _, h := range s.Holders {
-		all = append(all, h.Node)
-		if !slices.Contains(served, h.Node) {
-			unproven = append(unproven, h.Node)
-		}
-	}
-	if unproven != nil {
-		return unproven
-	}
-	return all
-}
-
-// isShownToServe reports whether the evidence shows that a node serves its clients, whatever it shows about the other nodes.
-func isShownToServe(s *control.Service, node string) bool {
-	served := s.ServedAt()
-	if s.Delivered() != control.DeliveryUnverified {
-		namesNoNode := served == nil && s.Delivered() == control.DeliveryServed
-		return namesNoNode || slices.Contains(served, node)
-	}
-	// The missing evidence may be that of one of this node's ports, so each port must be seen to work here.
-	for _, port := range s.Evidence {
-		worksHere := func(e control.Evidence) bool {
-			isSamePort := e.VIP == port.VIP && e.Port == port.Port && e.UDP == port.UDP
-			return isSamePort && e.State == control.StateUp && slices.Contains(e.Nodes, node)
-		}
-		if !slices.ContainsFunc(s.Evidence, worksHere) {
-			return false
-		}
-	}
-	return len(s.Evidence) > 0
 }
 
 // countConnections puts each node's connections into its cell. Every node counts its own, and gossip adds those that
