@@ -197,8 +197,9 @@ type queueOverflow struct {
 }
 
 func (q *queueOverflow) observe(latest *reading, now time.Time) {
-	// The backend stays full between two timeouts while clients still wait, and for a moment after they have ceased to.
-	const whileClientsWait, afterwards = 10 * time.Second, 2 * time.Second
+	// The backend stays full between two timeouts while clients still wait. Once the queue is empty, it is full only until the next
+	// reading at the default interval, because a longer time would be reported as an outage that no client has had.
+	const whileClientsWait, afterwards = 10 * time.Second, 900 * time.Millisecond
 	q.timedOut.add(latest.timedOut, now, whileClientsWait)
 	q.isFull = q.timedOut.hasSeveral() && (latest.hasQueue || now.Sub(q.timedOut.lastAt) < afterwards)
 }

@@ -66,3 +66,23 @@ func TestHAProxyProcessIsRarelyReadAtRest(t *testing.T) {
 		})
 	}
 }
+
+func TestQueueIsFullOnlyWhileSeveralClientsTimeOut(t *testing.T) {
+	var queue queueOverflow
+	for second, step := range []struct {
+		situation string
+		latest    reading
+		want      bool
+	}{
+		{"one client has timed out", reading{timedOut: 1, hasQueue: true}, false},
+		{"another has timed out", reading{timedOut: 1, hasQueue: true}, true},
+		{"clients still wait", reading{hasQueue: true}, true},
+		{"the last of them has timed out", reading{timedOut: 1}, true},
+		{"the queue stays empty", reading{}, false},
+	} {
+		queue.observe(&step.latest, time.Unix(int64(second), 0))
+		if queue.isFull != step.want {
+			t.Errorf("%s: full is %t, want %t", step.situation, queue.isFull, step.want)
+		}
+	}
+}
