@@ -11,7 +11,7 @@ type ClientPorts interface {
 	FindClient() (client Client, found bool)
 	// Numbers returns the ports that the services list.
 	Numbers() []uint16
-	// KeepsConnections reports whether the established connections survive a move of the services.
+	// KeepsConnections reports whether the established connections would survive a move of the services now. It does not wait.
 	KeepsConnections() bool
 }
 

@@ -131,6 +131,8 @@ type ServiceState struct {
 
 	// Forwarding is the sender's part in keeping connections alive when the service moves.
 	Forwarding Forwarding `json:"forwarding,omitzero"`
+	// LongLived has the sender's connections for which a fail-back waits.
+	LongLived LongLived `json:"long_lived,omitzero"`
 
 	// Paths holds the sender's observations and verdicts for each VIP that has a result of path probes.
 	Paths []Path `json:"paths,omitempty"`
@@ -222,7 +224,7 @@ func (b *stateBody) check() error {
 	}
 	for name, v := range b.Services {
 		words := []string{name, string(v.Code), string(v.Forwarding.Role), v.TookOverFrom, v.TakesBackFrom, string(v.LastAttempt().Next)}
-		for _, word := range append(words, v.Forwarding.To...) {
+		for _, word := range slices.Concat(words, v.Forwarding.To, v.LongLived.KeptBy) {
 			if len(word) > wire.MaxWord {
 				return fmt.Errorf("%w: service %.20q: %.20q… has %d bytes, at most %d", errState, name, word, len(word), wire.MaxWord)
 			}

@@ -9,7 +9,7 @@ func SameServiceState(s, o ServiceState) bool {
 	sameHandover := s.Handover == o.Handover && s.Backup == o.Backup &&
 		s.HandoverDetail == o.HandoverDetail && s.HandoverSince.Equal(o.HandoverSince)
 	return sameFitness(&s, &o) && sameExport && sameEvidence(&s, &o) && sameClients(&s, &o) && sameHandover &&
-		sameForwarding(s.Forwarding, o.Forwarding)
+		sameForwarding(s.Forwarding, o.Forwarding) && sameLongLived(s.LongLived, o.LongLived)
 }
 
 func sameFitness(s, o *ServiceState) bool {
@@ -43,5 +43,10 @@ func sameVerdicts(a, b *Path) bool {
 
 func sameForwarding(a, b Forwarding) bool {
 	sameCount := a.Connections == b.Connections && a.Incomplete == b.Incomplete
-	return a.Role == b.Role && sameCount && slices.Equal(a.To, b.To) && slices.Equal(a.Failing, b.Failing)
+	sameFaults := a.CannotForward == b.CannotForward && a.DropsForwarded == b.DropsForwarded
+	return a.Role == b.Role && sameCount && sameFaults && slices.Equal(a.To, b.To) && slices.Equal(a.Failing, b.Failing)
+}
+
+func sameLongLived(a, b LongLived) bool {
+	return a.Count == b.Count && slices.Equal(a.KeptBy, b.KeptBy)
 }

@@ -2,7 +2,7 @@ package cluster
 
 import "net/netip"
 
-// Forwarding is a node's part in keeping the connections of a service. It is zero without keep_connections.
+// Forwarding is a node's part in keeping the connections of a service. It is zero if the node keeps none.
 type Forwarding struct {
 	Role ChainRole `json:"role,omitempty"`
 	// To names the peers in the node's installed rules. A standby gets no traffic, and leaves it empty.
@@ -14,6 +14,18 @@ type Forwarding struct {
 	// Failing has the ports at which the node no longer serves its connections. The other nodes reset those connections
 	// instead of forwarding them.
 	Failing []FailingPort `json:"failing,omitempty"`
+	// CannotForward means that the node's kernel or firewall keeps it from forwarding, so a move to it resets the connections.
+	CannotForward bool `json:"cannot_forward,omitempty"`
+	// DropsForwarded means that the node's firewall drops what is forwarded to it, so a move from it resets the connections.
+	DropsForwarded bool `json:"drops_forwarded,omitempty"`
+}
+
+// LongLived describes a node's long-lived connections to a service. It is zero unless a fail-back could reset some.
+type LongLived struct {
+	// Count is kept up to date only while a fail-back waits. Otherwise it only shows that there are some.
+	Count int `json:"count"`
+	// KeptBy names the nodes that would keep these connections if they took the service.
+	KeptBy []string `json:"kept_by,omitempty"`
 }
 
 // FailingPort is a TCP port of a VIP.

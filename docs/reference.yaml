@@ -1604,12 +1604,13 @@ services:
     exclusive: false
     # This says whether and when a recovered node takes the service back, which VRRP calls preemption.
     failback:
-      # With `auto`, a recovered node takes the service back after `delay`. With `manual`, it waits for `rhid
-      # failback`. With `never`, which is keepalived's `nopreempt`, the service stays until you switch it. (auto,
-      # manual, never; default auto)
+      # By default, a recovered node takes the service back after `delay`, but waits for as long as that would reset a
+      # connection that is older than half a minute. With `auto`, it does not wait for connections. With `manual`, it
+      # waits for `rhid failback`. With `never`, which is keepalived's `nopreempt`, the service stays until you switch
+      # it. (auto, manual, never)
       mode: auto
-      # In the mode `auto`, a recovered node must stay healthy for this long before it takes the service back. This
-      # wait is called the *hold-down*. (default 60s)
+      # A recovered node must stay healthy for this long before it takes the service back by itself. This wait is
+      # called the *hold-down*. (default 60s)
       delay: 1m
       # Traffic returns to the recovered node in steps of 10 % over this time, instead of all at once. That needs BGP,
       # and routers that weight their routes (docs/how-to/groups.md). With 0, there are no steps.
@@ -1661,8 +1662,9 @@ services:
     link_bandwidth:
       lb-bj-1: 25000
     # After a move, the new active node forwards established TCP connections (docs/how-to/connections.md) to the
-    # node that has them. Without this, a move resets them. It cannot save the connections of a host that has
-    # crashed.
+    # node that has them. By default it does so between the nodes of one LAN, wherever rhid has proved that it
+    # works. `true` also keeps the connections between sites, and raises an alarm where that fails. With `false`,
+    # every move resets them.
     keep_connections: true
     # Connections that are still forwarded this long after a move are reset. The default is 24 hours.
     keep_connections_for: 24h

@@ -89,8 +89,20 @@ func (s *State) Impair(why Reason) {
 	if s.heldDown() {
 		s.Fitness = Ready
 		s.Soon = false
+		s.AwaitsConnections = 0
 	}
 	s.Limit(Trial, why)
+}
+
+// IsHeldDown reports whether the node is healthy, and only a hold-down or flap damping lowers its fitness.
+func (c *Candidate) IsHeldDown() bool { return c.Fitness == Trial && c.state.heldDown() }
+
+// AwaitedConnections returns the number of long-lived connections for which the node's fail-back waits.
+func (c *Candidate) AwaitedConnections() int {
+	if !c.Alive || !c.IsHeldDown() {
+		return 0
+	}
+	return c.state.AwaitsConnections
 }
 
 func (s *State) heldDown() bool {

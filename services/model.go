@@ -67,6 +67,9 @@ type State struct {
 	// live node's election honours it.
 	BrieflyAway bool `json:"briefly_away,omitempty"`
 
+	// AwaitsConnections is the number of long-lived connections for which the node's fail-back waits, because it would reset them.
+	AwaitsConnections int `json:"awaits_connections,omitempty"`
+
 	// OnBackups means that the node's proxy has only backup servers left, so that any node with active servers is preferred.
 	// With one election in each site, it lasts through the hold-down that follows.
 	OnBackups bool `json:"on_backups,omitempty"`

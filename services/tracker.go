@@ -22,15 +22,21 @@ type FailbackMode string
 
 // The modes of failback.
 const (
+	// FailbackDefault is FailbackAuto, but also waits while the fail-back would reset long-lived connections.
+	FailbackDefault FailbackMode = ""
+
 	FailbackAuto   FailbackMode = "auto"   // once it has been healthy for the delay
 	FailbackManual FailbackMode = "manual" // on an operator's request
 	FailbackNever  FailbackMode = "never"  // eligible at once, but never preempts a healthy active node
 )
 
+// IsAutomatic reports whether a recovered node takes the service back without an operator's command.
+func (m FailbackMode) IsAutomatic() bool { return m == FailbackDefault || m == FailbackAuto }
+
 // Rules are a Tracker's settings.
 type Rules struct {
 	Failback FailbackMode
-	Delay    time.Duration // of FailbackAuto
+	Delay    time.Duration // of an automatic fail-back
 	Damping  Damping
 }
 
@@ -64,6 +70,8 @@ type Tracker struct {
 	holdDownOver bool      // hold-down has ended or was skipped
 	resumable    bool      // hold-down was ended by EndHoldDown, so ResumeHoldDown can undo that
 	failed       bool      // it has failed at least once since start-up
+	postponed    string    // why a hold-down goes on after its delay; see Postpone
+	isDue        bool      // only that keeps the hold-down from ending
 	damping
 
 	// An incident lasts from a fault until the node is free of all faults, and adds one penalty.
@@ -203,12 +211,19 @@ func (t *Tracker) RestartHoldDown(now time.Time) {
 	t.resumable = false
 }
 
+// Postpone makes a hold-down last beyond its delay for as long as why is not empty.
+func (t *Tracker) Postpone(why string) { t.postponed = why }
+
+// IsPostponed reports whether the last State has prolonged a hold-down because of Postpone.
+func (t *Tracker) IsPostponed() bool { return t.isDue }
+
 // State returns the fitness, and when its hold-down or damping timer expires (zero if none is running).
 func (t *Tracker) State(now time.Time) (State, time.Time) {
 	state := func(f Fitness, r Reason) State { return State{Fitness: f, Reason: r} }
 	wait := func(r Reason, until time.Time) (State, time.Time) {
 		return State{Fitness: Trial, Reason: r, Soon: true}, until
 	}
+	t.isDue = false
 	switch {
 	case t.health == HealthUnknown:
 		return state(Unknown, t.reason), time.Time{}
@@ -227,6 +242,9 @@ func (t *Tracker) State(now time.Time) (State, time.Time) {
 	mode := t.rules.Failback
 	delayOver := mode != FailbackManual && !now.Before(ready)
 	switch {
+	case delayOver && !t.holdDownOver && t.postponed != "":
+		t.isDue = true
+		return wait(waitReason(CodeFailback, t.reason, t.postponed), time.Time{})
 	case t.holdDownOver || mode == FailbackNever || delayOver:
 		t.holdDownOver = true
 		return state(Ready, t.reason), time.Time{}

@@ -205,6 +205,9 @@ type Effect struct {
 
 	Blocked []string `json:"blocked,omitempty"` // a sentence for each node of After that standby probes have found blocked
 	NoRoom  []string `json:"no_room,omitempty"` // a sentence for each limit of HAProxy that the moves would reach
+
+	// ResetByDrain has, for each node, the established connections that the move would reset even if it were planned.
+	ResetByDrain map[string]int `json:"reset_by_drain,omitempty"`
 }
 
 // Outlook is the predicted impact of failures on all services.

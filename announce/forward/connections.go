@@ -81,8 +81,8 @@ func (f *Forwarder) publishCounts(counts *conncount.Counts, requested bool) {
 	}
 }
 
-// sumByVIP returns the open connections of each VIP. If the count is incomplete, a VIP at which it has found none gets no
-// entry, because its connections may be in the part that was not read.
+// sumByVIP returns the open connections of each VIP that the tunnel can reach. If the count is incomplete, a VIP at which it
+// has found none gets no entry, because its connections may be in the part that was not read.
 func sumByVIP(counts *conncount.Counts, vips []VIP) map[netip.Prefix]int {
 	sums := map[netip.Prefix]int{}
 	var lengths []int
@@ -96,7 +96,7 @@ func sumByVIP(counts *conncount.Counts, vips []VIP) map[netip.Prefix]int {
 		for _, length := range lengths {
 			prefix := netip.PrefixFrom(address, length).Masked()
 			if _, isVIP := sums[prefix]; isVIP {
-				sums[prefix] += n
+				sums[prefix] += n - counts.BoundToLink[address]
 			}
 		}
 	}

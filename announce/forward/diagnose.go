@@ -24,6 +24,7 @@ func (r *reconciler) diagnose(status *Status) {
 	r.updateSelfTest()
 	if r.selfTest.filtered != nil {
 		status.ReversePathFiltered = true
+		status.filteredFamilies = r.selfTest.filtered
 		status.Warnings = append(status.Warnings, fmt.Sprintf("the firewall's reverse-path filter drops the %s packets that other nodes forward "+
 			`here, so a move breaks connections: accept iifname "%s" before it; in firewalld.conf, set IPv6_rpfilter=no`,
 			strings.Join(r.selfTest.filtered, " and "), Device))
@@ -53,6 +54,11 @@ func (r *reconciler) diagnose(status *Status) {
 			"connections; they are restored. Make the firewall flush only its own tables, not the rule set")
 	}
 	r.diagnoseMTU(status)
+}
+
+// FiltersReversePathOf reports whether the host's firewall drops the packets for a VIP that other nodes forward here.
+func (s *Status) FiltersReversePathOf(vip netip.Addr) bool {
+	return slices.ContainsFunc(families(), func(f family) bool { return f.contains(vip) && slices.Contains(s.filteredFamilies, f.title) })
 }
 
 func hasRecorded(set string) bool {

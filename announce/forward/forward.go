@@ -90,6 +90,7 @@ type Status struct {
 	// OutputBlocked and ReversePathFiltered say what the self-test has found: the host's firewall drops the packets that
 	// this node forwards, or those that are forwarded to it. Each also has a warning.
 	OutputBlocked, ReversePathFiltered bool
+	filteredFamilies                   []string // the titles of the families that ReversePathFiltered is about
 
 	Peers map[string]PeerStatus
 	// Connections counts this host's TCP connections with remote clients, those of IPVS included.

@@ -67,8 +67,8 @@ type watchedBackend struct {
 
 func watchBackend(t *testing.T, h *reloadableHAProxy, backend string, ports ...int) *watchedBackend {
 	t.Helper()
-	clients := host.NewClientPorts(hostnet.NewView(""))
-	clients.AddService([]netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}, ports, false)
+	clients := host.NewClientPorts(hostnet.NewView(""), nil)
+	clients.AddService("test", []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}, ports)
 	o := options{Socket: filepath.Join(h.dir, "user.sock"), Backend: backend, WatchServers: true, WatchMaxconn: true}
 	p, err := o.newProbe(checks.Target{Limit: probeLimit, Clients: clients})
 	if err != nil {

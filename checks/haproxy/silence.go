@@ -61,7 +61,6 @@ func (w *silenceWatch) setPorts(ports checks.ClientPorts) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.ports = ports
-	w.stalls.singleStallCounts = ports.KeepsConnections()
 }
 
 func (w *silenceWatch) setReport(report func(checks.Result)) {
@@ -208,5 +207,6 @@ func (w *silenceWatch) record(waiting int, worker runningWorker, now time.Time) 
 	case w.signs.waitingSince.IsZero():
 		w.signs.waitingSince = now
 	}
+	w.stalls.singleStallCounts = w.ports.KeepsConnections()
 	w.stalls.observe(proxySample{at: now, waiting: waiting, hasRun: hasRun, isAsked: w.isAsked, isUnreadable: w.view.isLost})
 }

@@ -12,18 +12,21 @@ import (
 
 // ClientPorts implements checks.ClientPorts. Its services must be added before the check runs.
 type ClientPorts struct {
-	view *hostnet.View
+	view      *hostnet.View
+	freeMoves *FreeMoves
 
-	ports             []hostnet.Port // The number 0 stands for the listeners that are bound to the VIP itself.
-	resetsConnections bool
+	services []string
+	ports    []hostnet.Port // The number 0 stands for the listeners that are bound to the VIP itself.
 }
 
 // NewClientPorts returns the ports of no service. Checks that share a view also share its readings of the listeners.
-func NewClientPorts(view *hostnet.View) *ClientPorts { return &ClientPorts{view: view} }
+func NewClientPorts(view *hostnet.View, freeMoves *FreeMoves) *ClientPorts {
+	return &ClientPorts{view: view, freeMoves: freeMoves}
+}
 
 // AddService adds the ports of a service. One without VIPs has its listeners at any address.
-func (c *ClientPorts) AddService(vips []netip.Prefix, ports []int, keepsConnections bool) {
-	c.resetsConnections = c.resetsConnections || !keepsConnections
+func (c *ClientPorts) AddService(name string, vips []netip.Prefix, ports []int) {
+	c.services = append(c.services, name)
 	switch {
 	case len(vips) == 0 && len(ports) > 0:
 		vips = []netip.Prefix{netip.PrefixFrom(netip.IPv4Unspecified(), 0), netip.PrefixFrom(netip.IPv6Unspecified(), 0)}
@@ -48,7 +51,7 @@ func (c *ClientPorts) Numbers() (numbers []uint16) {
 }
 
 // KeepsConnections implements checks.ClientPorts.
-func (c *ClientPorts) KeepsConnections() bool { return !c.resetsConnections }
+func (c *ClientPorts) KeepsConnections() bool { return c.freeMoves.hasAll(c.services) }
 
 // Queue implements checks.ClientPorts. A port counts as having a listener if it has one at some VIP.
 func (c *ClientPorts) Queue(notBefore time.Time) (waiting int, listens bool) {

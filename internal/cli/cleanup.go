@@ -81,7 +81,7 @@ func (f *cleanupFlags) settings(cmd *cobra.Command) (kernel.Settings, error) {
 		}
 		for _, svc := range cfg.Services {
 			s.VIPs = append(s.VIPs, svc.VIPs...)
-			if f.keepConnections && svc.KeepConnections {
+			if f.keepConnections && (svc.AsksToKeepConnections() || svc.KeepsConnectionsByDefault()) {
 				f.keptVIPs = append(f.keptVIPs, svc.VIPs...)
 			}
 		}

@@ -3,17 +3,21 @@ package cli
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"rhid/internal/api/control"
 	"rhid/internal/dns/policy"
+	"rhid/internal/operate/doctor"
+	"rhid/services"
 )
 
-// printConnections shows the connection counts of the services with keep_connections.
+// printConnections shows the connection counts of the services that keep their connections.
 func printConnections(p page, all []control.Service, list bool) {
 	var rows [][]string
 	retained := 0
@@ -39,6 +43,49 @@ func printConnections(p page, all []control.Service, list bool) {
 	}
 	summary := fmt.Sprintf("connections retained on previous nodes: %s%d (rhid status paths)", atLeast, retained)
 	tableOrSummary(p, "CONNECTIONS SERVICE NODE STATE", rows, list, summary)
+}
+
+// printFailbackWaits says which fail-backs wait for long-lived connections. It names only the first node of each service, because that
+// one would take it.
+func printFailbackWaits(p page, all []control.Service) {
+	var waiting []*control.Service
+	total := 0
+	for i := range all {
+		if s := &all[i]; len(s.FailbackWaits) > 0 {
+			waiting = append(waiting, s)
+			total += s.FailbackWaits[0].Connections
+		}
+	}
+	if len(waiting) > maxListedRows {
+		p.say("the fail-back of %d services waits for %s to close; rhid failback resets them", len(waiting), longLived(total))
+		return
+	}
+	for _, s := range waiting {
+		first := s.FailbackWaits[0]
+		p.say("%s: the fail-back to %s waits for %s to close; rhid failback %s resets them",
+			s.Name, first.Node, longLived(first.Connections), doctor.Quote(s.Name))
+	}
+}
+
+func longLived(connections int) string { return count(connections, "long-lived connection") }
+
+// warnOfResets says, before a drain is sent, how many established connections it will reset. The argument withdraws says that the drain
+// leaves its service no node. In any other drain, the last node that can serve goes on serving.
+func warnOfResets(cmd *cobra.Command, outlook *services.Outlook, withdraws bool) {
+	for i := range outlook.Services {
+		effect := &outlook.Services[i]
+		why := "they are not kept in a move to " + strings.Join(effect.After, ", ")
+		switch {
+		case withdraws:
+			why = "the service is withdrawn"
+		case effect.Lost:
+			continue
+		}
+		for _, node := range slices.Sorted(maps.Keys(effect.ResetByDrain)) {
+			cmd.PrintErrf("warning: %s: the drain will reset %s on %s, because %s\n",
+				effect.Service, count(effect.ResetByDrain[node], "connection"), node, why)
+		}
+	}
 }
 
 // remainingConnections describes the connections that the subject of a drain retains. With

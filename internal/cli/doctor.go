@@ -132,7 +132,7 @@ func (e *examination) load() (m *model.Model, err error) {
 	if err != nil {
 		return nil, err
 	}
-	if m, err = model.New(e.cfg, e.node, model.Extra{Lacking: true}); err != nil {
+	if m, err = model.New(e.cfg, e.node, model.Extra{Lacking: true, LAN: model.FindLAN(e.cfg, e.node)}); err != nil {
 		return nil, err
 	}
 	complete, err := config.Load(e.file, e.node)
@@ -170,7 +170,7 @@ func (e *examination) add(severity control.FindingSeverity, code, correction, ev
 
 // hostFindings examines this host for `rhid config check`. It returns nil unless the host has the node's address.
 func hostFindings(cfg *config.Config, node string) (findings []control.Finding) {
-	m, err := model.New(cfg, node, model.Extra{Lacking: true})
+	m, err := model.New(cfg, node, model.Extra{Lacking: true, LAN: model.FindLAN(cfg, node)})
 	if err != nil || m.Self.Address.IsLoopback() {
 		return nil
 	}

@@ -28,7 +28,7 @@ func describeServices(t *testing.T, dir string) string {
 	}
 	var services []string
 	for _, s := range cfg.Services {
-		services = append(services, fmt.Sprintf("%v %v %s %t", s.Ports, s.UDPPorts, s.Check.Inline.Type, s.KeepConnections))
+		services = append(services, fmt.Sprintf("%v %v %s %t", s.Ports, s.UDPPorts, s.Check.Inline.Type, s.AsksToKeepConnections()))
 	}
 	return strings.Join(services, "; ")
 }

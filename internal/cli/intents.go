@@ -69,7 +69,7 @@ func (a *overrideFlags) send(cmd *cobra.Command, i control.Intent, report *Comma
 	if err := warnOfBlockedStandbys(cmd, &before, i, a.asks); err != nil {
 		return err
 	}
-	if err := warnOfFullSuccessors(cmd, i, a.asks); err != nil {
+	if err := warnOfDrainEffects(cmd, &before, i, a.asks); err != nil {
 		return err
 	}
 	began := time.Now()
@@ -198,7 +198,7 @@ func newDrainCmd() *cobra.Command {
 	var yes bool
 	cmd := &cobra.Command{
 		Use:   "drain node:NAME | site:NAME | service:NAME[@NODE] | group:NAME[@NODE]",
-		Short: "Hand services over to other nodes; without keep_connections, established connections are reset",
+		Short: "Hand services over to other nodes",
 		Long: `Hand services over to other nodes. A drained node still serves if clients can
 reach no other healthy node, or if a later rhid switch names it. Draining a
 service or group without naming a node withdraws it from all nodes.
@@ -206,10 +206,10 @@ service or group without naming a node withdraws it from all nodes.
 With --wait the command ends with status 0 once it is safe to stop
 what was drained, and with 1 when it is not after that time.
 
-New connections keep working where another node can serve. Established
-connections are reset when their VIP moves, and clients must reconnect, unless the
-service has keep_connections. Then they stay on the drained node: --wait says how
-many remain, and --wait-connections waits until they have closed.`,
+New connections keep working where another node can serve. In a move within one
+LAN, established connections stay on the drained node: --wait says how many
+remain, and --wait-connections waits until they have closed. Where they cannot
+be kept, the command first says how many it will reset.`,
 		Args: cobra.ExactArgs(1),
 	}
 	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask before a service is withdrawn, or goes to a blocked or full node")

@@ -123,6 +123,7 @@ func printStatus(p page, s control.Status, parts []string, now time.Time) {
 	}
 	if show("services") {
 		printServices(p, s, !all)
+		printFailbackWaits(p, s.Services)
 	}
 	if show("services") {
 		printGroups(p, s.Groups)

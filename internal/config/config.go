@@ -699,8 +699,9 @@ type Service struct {
 	LinkBandwidth map[string]uint32 `yaml:"link_bandwidth"`
 
 	// After a move, the new active node [forwards established TCP connections](../how-to/connections.md) to the node that has them.
-	// Without this, a move resets them. It cannot save the connections of a host that has crashed.
-	KeepConnections bool `yaml:"keep_connections"`
+	// By default it does so between the nodes of one LAN, wherever rhid has proved that it works. `true` also keeps the connections
+	// between sites, and raises an alarm where that fails. With `false`, every move resets them.
+	KeepConnections *bool `yaml:"keep_connections"`
 
 	// Connections that are still forwarded this long after a move are reset. The default is 24 hours.
 	KeepConnectionsFor time.Duration `yaml:"keep_connections_for" min:"1s" max:"8760h"`
@@ -721,11 +722,12 @@ func (s *Service) HidesRouteFromFRR() bool {
 
 // Failback configures when a recovered node takes the service back.
 type Failback struct {
-	// With `auto`, a recovered node takes the service back after `delay`. With `manual`, it waits for `rhid failback`. With `never`,
-	// which is keepalived's `nopreempt`, the service stays until you switch it.
-	Mode services.FailbackMode `yaml:"mode" default:"auto" enum:"auto,manual,never"`
+	// By default, a recovered node takes the service back after `delay`, but waits for as long as that would reset a connection that
+	// is older than half a minute. With `auto`, it does not wait for connections. With `manual`, it waits for `rhid failback`. With
+	// `never`, which is keepalived's `nopreempt`, the service stays until you switch it.
+	Mode services.FailbackMode `yaml:"mode" enum:"auto,manual,never"`
 
-	// In the mode `auto`, a recovered node must stay healthy for this long before it takes the service back. This wait is called the
+	// A recovered node must stay healthy for this long before it takes the service back by itself. This wait is called the
 	// *hold-down*.
 	Delay time.Duration `yaml:"delay" default:"60s" max:"24h"`
 

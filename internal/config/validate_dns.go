@@ -72,7 +72,7 @@ func (v *validator) dnsOnlyServices() {
 		v.refuse(v.cfg.DNS == nil, p.With("vips"), "is required")
 		v.refuse(!used[s.Name], p.With("vips"), "is required, unless a name in dns lists the service")
 		if !v.doc.Failed(p.With("vips")) {
-			v.refuse(s.KeepConnections, p.With("keep_connections"), "needs vips; a changed DNS answer breaks no connection")
+			v.refuse(s.AsksToKeepConnections(), p.With("keep_connections"), "needs vips; a changed DNS answer breaks no connection")
 			v.refuse(s.checksVIPs(), p.With("servers"), "vip:PORT needs vips; write the address, or self:PORT")
 		}
 	}

@@ -28,6 +28,7 @@ type Parts struct {
 	Probes    pathprobe.Network    // nil for no path probes
 	Clients   Clients              // nil if the clients cannot be watched
 	Forwarder Forwarder            // required
+	LAN       netip.Prefix         // see model.Extra
 	Phase     beat.Phase           // when the periodic jobs run; replaces the phase derived from the node's name
 }
 

@@ -12,6 +12,7 @@ import (
 	"rhid/announce"
 	"rhid/announce/bfd"
 	"rhid/announce/gateways"
+	"rhid/checks/host"
 	"rhid/cluster"
 	"rhid/internal/config"
 	"rhid/internal/dns/latency"
@@ -56,17 +57,19 @@ type Daemon struct {
 	*commands
 	*reloader
 
-	opts     Options
-	log      *slog.Logger
-	phase    beat.Phase // when, within its period, each periodic job runs
-	network  network
-	system   system
-	hostView *hostnet.View      // for the client watch, the standby probes and doctor
-	counter  *conncount.Counter // of the clients' connections, for the forwarder and the queries
-	systemd  *systemd
-	stateDir string
-	state    *state.Dir
-	closers  *teardown
+	opts      Options
+	log       *slog.Logger
+	phase     beat.Phase // when, within its period, each periodic job runs
+	network   network
+	system    system
+	hostView  *hostnet.View      // for the client watch, the standby probes and doctor
+	freeMoves *host.FreeMoves    // written by the loop, for the health checks
+	countNow  chan struct{}      // ends the pause of watchConnections
+	counter   *conncount.Counter // of the clients' connections, for the forwarder and the queries
+	systemd   *systemd
+	stateDir  string
+	state     *state.Dir
+	closers   *teardown
 
 	runner    Checks
 	announcer *announce.Announcer

@@ -90,12 +90,22 @@ func (l *loop) observeForwarding(now time.Time) failover.ForwardingObserved {
 	f.report = f.report.Next(status, now)
 	observed := failover.ForwardingObserved{
 		Connections: status.Connections, Incomplete: status.Incomplete, CountedAt: status.CountedAt, Installed: f.installed,
+		DropsForwarded: map[netip.Prefix]bool{},
 	}
-	for name, peer := range status.Peers {
+	observed.CannotForward = status.Err != nil || status.OutputBlocked
+	for _, vip := range f.desired.VIPs {
+		if status.FiltersReversePathOf(vip.Prefix.Addr()) {
+			observed.DropsForwarded[vip.Prefix] = true
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(status.Peers)) {
+		peer := status.Peers[name]
 		if peer.Answers {
 			observed.Answering = append(observed.Answering, name)
 		}
+		if peer.Answers && peer.Probed {
+			observed.Proven = append(observed.Proven, name)
+		}
 	}
-	slices.Sort(observed.Answering)
 	return observed
 }

@@ -181,6 +181,7 @@ func (l *loop) nextTurn(ctx context.Context, changed changeSignals, stop, reload
 func (l *loop) poll() {
 	l.step()
 	l.pruneRemovedVIPs()
+	l.hastenCount()
 	l.threads.observe(time.Now(), processCPUTime())
 	l.d.systemd.alive(l.d.runner.Progress())
 }
@@ -244,6 +245,9 @@ func (l *loop) applyEffects(effects failover.Effects, began time.Time) {
 	}
 	if effects.Recount {
 		l.d.forwarder.Recount()
+	}
+	for service, isFree := range effects.FreeMoves {
+		l.d.freeMoves.Set(service, isFree)
 	}
 	l.applyProbeEffects(&effects)
 	l.applyLANEffects(&effects)

@@ -79,7 +79,7 @@ func (n hostNetwork) openProbes(m *model.Model, closers *teardown) (pathprobe.Ne
 	return host, clientwatch.NewWatcher(n.log, n.system.view)
 }
 
-// openForwarder touches nothing in the kernel unless a service has keep_connections, or had it in the previous run.
+// openForwarder touches nothing in the kernel unless a service keeps connections, or did so in the previous run.
 func (n hostNetwork) openForwarder(m *model.Model, closers *teardown, cleanUp func(context.Context) error) Forwarder {
 	options := m.ForwardingOptions()
 	options.Log = n.log
@@ -100,6 +100,7 @@ func (n hostNetwork) listenDNS(socket string) (*feed.Publisher, error) {
 func (n hostNetwork) attach(d *Daemon, m *model.Model, task taskStarter) {
 	task("notifications", d.notifications.run)
 	task("unlisted ports", d.watchListeners)
+	task("connections", d.watchConnections)
 	d.lan = lanwatch.New(n.log)
 	task("LAN", d.lan.Run)
 	if len(m.Kernel.Readback.From) > 0 {

@@ -98,6 +98,7 @@ func (q *queries) Foresee(ctx context.Context, failures []string) (services.Outl
 	}
 	status.AddBlockedStandbys(&out)
 	q.addShortages(ctx, cfg, &out)
+	q.addResets(ctx, &out)
 	cfg.AddOutageEstimates(&out, doctor.WithoutPathProbes(&status))
 	q.gatherUnwatched(ctx, cfg).CorrectEstimates(&out)
 	out.Names, err = steering.Forecast(cfg, before, after, reports)

@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"rhid/checks/host"
 	"rhid/cluster"
 	"rhid/internal/api/control"
 	"rhid/internal/config"
@@ -40,7 +41,14 @@ func New(ctx context.Context, opts Options) (*Daemon, error) {
 			return nil, err
 		}
 	}
-	m, err := model.New(cfg, opts.Node, model.Extra{Lacking: true})
+	extra := model.Extra{Lacking: true, FreeMoves: new(host.FreeMoves)}
+	switch {
+	case opts.Parts != nil:
+		extra.LAN = opts.Parts.LAN
+	case !opts.Shadow:
+		extra.LAN = model.FindLAN(cfg, opts.Node)
+	}
+	m, err := model.New(cfg, opts.Node, extra)
 	if err == nil && opts.Parts == nil {
 		m, err = m.WithDiscoveredDaemons(ctx)
 	}
@@ -50,7 +58,7 @@ func New(ctx context.Context, opts Options) (*Daemon, error) {
 	d := &Daemon{
 		opts: opts, log: opts.Log, systemd: newSystemd(opts.Log, opts.Parts == nil), closers: &teardown{log: opts.Log},
 		phase: beat.PhaseOf(m.Self.Name), stateDir: StateDir(cfg.Cluster.StateDir, opts.Shadow), counter: new(conncount.Counter),
-		hostView: hostnet.NewView(m.VRF),
+		hostView: hostnet.NewView(m.VRF), freeMoves: extra.FreeMoves, countNow: make(chan struct{}, 1),
 	}
 	var reword func(control.Event) (control.Event, bool)
 	switch {
@@ -68,9 +76,9 @@ func New(ctx context.Context, opts Options) (*Daemon, error) {
 			return nil, err
 		}
 	default:
-		host := &hostSystem{log: d.log, view: d.hostView}
-		d.network = hostNetwork{log: d.log, system: host, counter: d.counter, phase: d.phase}
-		d.system = host
+		system := &hostSystem{log: d.log, view: d.hostView}
+		d.network = hostNetwork{log: d.log, system: system, counter: d.counter, phase: d.phase}
+		d.system = system
 	}
 	d.journal = newEvents(d.log, m.Self.Name, d.system.openJournal(m, d.stateDir, d.closers))
 	d.journal.reword = reword

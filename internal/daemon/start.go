@@ -120,7 +120,8 @@ func (d *Daemon) createParts(self string) {
 		peers.SubjectLocal: d.answerLocal, recording.SubjectAlarms: d.alarms.Answer, replication.SubjectJournal: d.journals.AnswerJournal,
 		replication.SubjectCopy: d.journals.ReceivePush, replication.SubjectArchive: d.journals.AnswerArchive,
 		askUnwatched: d.answerUnwatched, askPushedFiles: answerPushedFiles, askServers: d.answerServers,
-		askLatency: func(_ context.Context, _, request string) ([]byte, error) { return d.latency.Load().Answer(request) },
+		askConnections: d.answerConnections,
+		askLatency:     func(_ context.Context, _, request string) ([]byte, error) { return d.latency.Load().Answer(request) },
 	}
 	if d.standby != nil {
 		d.answerers[askStandbyProbes] = func(_ context.Context, _, request string) ([]byte, error) { return d.standby.Answer(request) }

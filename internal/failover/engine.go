@@ -124,6 +124,8 @@ type Effects struct {
 	AskLAN map[netip.Prefix]bool
 	// Recount asks package forward to count this host's connections to the VIPs again, for `keep_connections`.
 	Recount bool
+	// FreeMoves says for some services whether they would now keep their connections in a move; see host.FreeMoves.
+	FreeMoves map[string]bool
 	// RetestStandby asks for a round of standby probes soon.
 	RetestStandby bool
 	// TestStandbyNow has the ports whose standby probes must be sent at once.
@@ -235,9 +237,9 @@ func (e *Engine) takeEffects() Effects {
 }
 
 // addAll copies changes into a map of Effects. That map stays nil for as long as it is empty.
-func addAll[V any](effect *map[netip.Prefix]V, changes map[netip.Prefix]V) {
+func addAll[K comparable, V any](effect *map[K]V, changes map[K]V) {
 	if *effect == nil && len(changes) > 0 {
-		*effect = map[netip.Prefix]V{}
+		*effect = map[K]V{}
 	}
 	maps.Copy(*effect, changes)
 }

@@ -137,6 +137,7 @@ func (s *service) status(drills *drill.Runner) status.Service {
 	out.StillNeeded = s.alarms.StillNeeded
 	out.StillNeededSince = s.alarms.StillNeededSince
 	out.Connections, out.Chain = s.retention.Status()
+	out.KeptBy = s.resets.KeptBy()
 	return out
 }
 
@@ -158,3 +159,21 @@ func (e *Engine) ForwardingSkips() retention.Skips { return e.forwarding.Skips()
 // ForwardingIsAtRest reports whether no move is under way, and no connection depends on the tunnel by which `keep_connections` forwards
 // packets between nodes.
 func (e *Engine) ForwardingIsAtRest() bool { return e.forwarding.IsAtRest() }
+
+// AwaitsConnectionAges reports whether a fail-back may depend on the ages of this host's connections. ConnectionsCounted must then come
+// about once a second.
+func (e *Engine) AwaitsConnectionAges() bool {
+	return slices.ContainsFunc(e.local, func(s *service) bool { return s.resets.IsAwaited() })
+}
+
+// ConnectionsKeptBy returns, for each service that this node announces or keeps connections of, the nodes that would keep those
+// connections if they took the service.
+func (e *Engine) ConnectionsKeptBy() map[string][]string {
+	keptBy := map[string][]string{}
+	for _, s := range e.local {
+		if s.last.Act.Announcing() || s.retention.InChain() {
+			keptBy[s.view.Name] = s.retention.KeptBy()
+		}
+	}
+	return keptBy
+}

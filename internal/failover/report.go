@@ -35,6 +35,7 @@ func (e *Engine) report(s *service, watchChanged bool) {
 	// 3. Tell the peers by gossip, or by routed answers where gossip does not reach them. Ask for the tests that follow from what the nodes
 	// have said.
 	if isCandidate {
+		e.predictResets(s)
 		e.publishService(s)
 		e.trackTroubles(s)
 		e.updateLANRequests(s)
@@ -56,6 +57,13 @@ func (e *Engine) updateProbes(s *service) {
 		for _, vip := range s.view.VIPs() {
 			addAll(&e.effects.ProbeRates, map[netip.Prefix]pathprobe.Rate{vip: rate})
 		}
+	}
+}
+
+// predictResets finds out what a move would do to this node's connections, and tells the health checks.
+func (e *Engine) predictResets(s *service) {
+	if s.resets.Update(&s.last.Plan, s.last.Act.Announcing(), s.retention) {
+		addAll(&e.effects.FreeMoves, map[string]bool{s.view.Name: s.resets.MoveIsFree()})
 	}
 }
 

@@ -18,7 +18,8 @@ func newKeepingDriver(t *testing.T, order string, stored retention.Chains) *driv
 	t.Helper()
 	d := newDriver(t, order)
 	conf := d.node.Model.Services[0].Conf
-	conf.KeepConnections = true
+	conf.KeepConnections = new(true)
+	d.node.Model.Services[0].TunnelPeers = []string{"peer"}
 	conf.KeepConnectionsFor = time.Hour
 	d.Engine = New(d.node.Model, Options{Chains: stored}, d.node.Now)
 	return d
@@ -29,7 +30,9 @@ func hostHasVIP(bound bool) Event {
 }
 
 func counted(connections int, installed ...string) Event {
-	return ForwardingObserved{Connections: map[netip.Prefix]int{atmVIP: connections}, Installed: map[netip.Prefix][]string{atmVIP: installed}}
+	return ForwardingObserved{
+		Connections: map[netip.Prefix]int{atmVIP: connections}, Installed: map[netip.Prefix][]string{atmVIP: installed}, Proven: []string{"peer"},
+	}
 }
 
 func peerInChain(state cluster.ServiceState, role cluster.ChainRole, to ...string) ClusterObserved {

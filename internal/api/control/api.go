@@ -160,8 +160,11 @@ type Service struct {
 
 	Shift *services.TrafficShift `json:"shift,omitempty"` // the shift or fail-back ramp in progress
 
-	KeepConnections bool          `json:"keep_connections,omitempty"`
-	Connections     []Connections `json:"connections,omitempty"` // of this node, and those that other nodes retain
+	FailbackWaits []FailbackWait `json:"failback_waits,omitempty"` // the nodes whose fail-back would reset long-lived connections
+
+	KeepConnections bool          `json:"keep_connections,omitempty"` // the file states keep_connections: true
+	KeptBy          []string      `json:"kept_by,omitempty"`          // the nodes that would keep this node's connections if they took the service
+	Connections     []Connections `json:"connections,omitempty"`      // of this node, and those that other nodes retain
 }
 
 // Odd reports whether the service is in an abnormal state that deserves an operator's attention.

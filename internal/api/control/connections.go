@@ -3,7 +3,7 @@ package control
 // AlarmForwarding means that keep_connections does not work on this node, or towards one peer.
 const AlarmForwarding = "forwarding"
 
-// Connections counts the TCP connections that one node has to a service with keep_connections.
+// Connections counts the TCP connections that one node has to a service that keeps its connections.
 type Connections struct {
 	Node  string `json:"node"`
 	Count int    `json:"count"`
@@ -13,6 +13,12 @@ type Connections struct {
 	Stale bool `json:"stale,omitempty"`
 	// Incomplete means that the node could not count all of its connections, so it may have more than Count.
 	Incomplete bool `json:"incomplete,omitempty"`
+}
+
+// FailbackWait is a fail-back that waits, because it would reset long-lived connections.
+type FailbackWait struct {
+	Node        string `json:"node"` // that would take the service back
+	Connections int    `json:"connections"`
 }
 
 // ForwardingNotice is the suffix of a forwarding alarm's subject if forwarding still works despite the condition.

@@ -298,7 +298,10 @@ func (m *Model) Interfaces() []string {
 
 // Next returns the Extra for the next model: the discovered routers and the announced services.
 func (m *Model) Next(holds map[string]bool) Extra {
-	return Extra{Found: m.extra.Found, Holds: holds, Speaks: m.BGP != nil, RoutingDaemons: m.extra.RoutingDaemons}
+	return Extra{
+		Found: m.extra.Found, Holds: holds, Speaks: m.BGP != nil, RoutingDaemons: m.extra.RoutingDaemons,
+		LAN: m.extra.LAN, FreeMoves: m.extra.FreeMoves,
+	}
 }
 
 // Holding rebuilds the model with another set of announced services (Extra.Holds).

@@ -66,6 +66,11 @@ type Extra struct {
 	Holds  map[string]bool // services that the node announces, kept even if their order no longer names it
 	Speaks bool            // the BGP speaker is running, and stays when its last service is removed
 
+	// LAN is the subnet of the node's address. By default, connections are kept only between the nodes in it. See FindLAN.
+	LAN netip.Prefix
+	// FreeMoves tells the health checks which services would keep their connections in a move. With nil, none would.
+	FreeMoves *host.FreeMoves
+
 	RoutingDaemons readback.Discovery // See WithDiscoveredDaemons.
 
 	// Lacking tolerates a check whose file is missing: the check is created in the failed state, so that other services
@@ -85,6 +90,8 @@ type Service struct {
 	Term    checks.Term
 	Pool    checks.Pool
 	Rules   services.Rules
+	// TunnelPeers are the nodes with which this node keeps the service's connections. Without any, every move resets them.
+	TunnelPeers []string
 
 	GroupChecks []GroupCheck // Members includes their IDs
 	Penalties   []Penalty    // Members includes their IDs
@@ -155,7 +162,8 @@ func (m *Model) addService(c *config.Service, specs map[string]bool) error {
 	}
 	s := &Service{
 		model: m, kernel: &m.Config.Kernel, Name: c.Name, Conf: c,
-		Rules: services.Rules{Failback: c.Failback.Mode, Delay: c.Failback.Delay, Damping: c.Damping},
+		Rules:       services.Rules{Failback: c.Failback.Mode, Delay: c.Failback.Delay, Damping: c.Damping},
+		TunnelPeers: m.tunnelPeers(c),
 	}
 	s.std, s.large = communitiesOf(c.Communities)
 	if err := m.addChecks(s, specs); err != nil {

@@ -52,9 +52,9 @@ func (m *Model) addClientPorts(c *config.Check, s *config.Service) {
 		return
 	}
 	if m.clientPorts[c] == nil {
-		m.clientPorts[c] = host.NewClientPorts(m.host)
+		m.clientPorts[c] = host.NewClientPorts(m.host, m.extra.FreeMoves)
 	}
-	m.clientPorts[c].AddService(s.VIPs, s.Ports, s.KeepConnections)
+	m.clientPorts[c].AddService(s.Name, s.VIPs, s.Ports)
 }
 
 // vrfOfTarget returns the VRF in which a check probes its target. Unless the check sets one, a target on this host is

@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
-
-	"rhid/services"
 )
 
 // This file collects what the network shows about this node's own route, for package export.
@@ -50,7 +48,7 @@ func (s *Analyser) OwnRoute(doubted bool) (own OwnRoute) {
 //
 // Scripts: refusal-seen-by-peer, ospf-filter-awaits-failback.
 func (s *Analyser) missedByPeer() string {
-	if !s.usesBGP() && s.view.Model.Rules.Failback == services.FailbackAuto {
+	if !s.usesBGP() && s.view.Model.Rules.Failback.IsAutomatic() {
 		return ""
 	}
 	for peer := range s.view.Node.LivePeers {

@@ -70,8 +70,7 @@ func (s *Rater) waitForEarlierNode(state *services.State, in *Input) bool {
 // findReturningNode returns a recovering peer that is earlier in the takeover order, and so would soon take the service from this node if
 // this node took it now. It returns "" if there is none.
 func (s *Rater) findReturningNode(plan *services.Decision) (node string) {
-	mode := s.view.Model.Rules.Failback
-	if mode == services.FailbackManual || mode == services.FailbackNever {
+	if !s.view.Model.Rules.Failback.IsAutomatic() {
 		return ""
 	}
 	self := plan.Candidate(s.view.Node.Self())
@@ -155,7 +154,7 @@ func (s *Rater) isReturning(c *services.Candidate) bool {
 func (s *Rater) describeRestart(state *services.State, in *Input) {
 	hasFault := !s.tracker.Starting() || s.impaired || s.blocked || in.SteppedDown != ""
 	s.pastFirstHoldDown = s.pastFirstHoldDown || s.wait.due || hasFault
-	heldDown := state.Code == services.CodeFailback && state.Soon
+	heldDown := state.Code == services.CodeFailback && state.Soon && state.AwaitsConnections == 0
 	proxyRestarted := s.holdDownReason == ListenerReturned && !s.impaired && !s.blocked
 	if (s.pastFirstHoldDown && !proxyRestarted) || !heldDown || in.InDrill || !s.view.Node.Settled() {
 		return

@@ -5,8 +5,8 @@
 //
 //   - The fitness is, from best to worst: Ready, Trial, Drained, Stuck, Out, Unknown. A node that is Drained
 //     or Stuck is elected only if no better node is left. A node that is Out or Unknown is never elected.
-//   - A hold-down keeps a recovered node at Trial, so that it does not take the service from a Ready node. It lasts for failback.delay, or,
-//     with `failback: manual`, until an operator asks for the fail-back.
+//   - A hold-down keeps a recovered node at Trial, so that it does not take the service from a Ready node. It lasts for failback.delay, and by
+//     default also while the move would reset long-lived connections. With `failback: manual`, it lasts until an operator ends it.
 //   - Flap damping keeps a node at Trial after repeated failures.
 //   - A limit caps the fitness while some condition holds, such as a lost session.
 //
@@ -59,9 +59,10 @@ type Rater struct {
 
 	pastFirstHoldDown bool // this node has been Ready, or has had a fault, since it started
 
-	wait    returnWait
-	reload  failingReload
-	restart dns.Restart
+	wait        returnWait
+	connections connectionWait
+	reload      failingReload
+	restart     dns.Restart
 }
 
 // Input is what the rest of the engine knows about the service.
@@ -140,7 +141,11 @@ func (s *Rater) Update(in *Input) services.State {
 
 	state, holdDownEnd := s.tracker.State(s.view.Now)
 	s.view.WakeAt(holdDownEnd)
-	s.explainHoldDown(&state)
+	if s.tracker.IsPostponed() {
+		state.AwaitsConnections = s.connections.count
+	} else {
+		s.explainHoldDown(&state)
+	}
 	waits := s.waitForEarlierNode(&state, in)
 
 	s.reload.apply(s.view, &state, in.Announcing)

@@ -42,7 +42,11 @@ func (s *Retainer) updateChain(paused func(*cluster.NodeView) bool) {
 // daemon is down stays in the chain for at most `keep_connections_for`. That peer's host goes on serving, and the forwarder bypasses a host
 // that stops answering.
 func (s *Retainer) isChainMember(peer *cluster.NodeView) bool {
-	role := peer.Service(s.view.Name).Forwarding.Role
+	state := peer.Service(s.view.Name).Forwarding
+	if !s.isTunnelPeer(peer.Name) || state.DropsForwarded {
+		return false
+	}
+	role := state.Role
 	member := role.IsMember()
 	if peer.State == nil || role == cluster.ChainStarting {
 		member = slices.Contains(s.host.chains[s.view.Name], peer.Name)
@@ -115,7 +119,8 @@ func (s *Retainer) awaitsChain(in Input) bool {
 		if !c.Alive || c.Fitness < services.Drained {
 			return false
 		}
-		if state.Forwarding.Role == cluster.ChainActive {
+		canJoin := s.isTunnelPeer(c.Node) && !state.Forwarding.DropsForwarded && !s.dropsForwarded()
+		if canJoin && state.Forwarding.Role == cluster.ChainActive {
 			mutual := slices.Contains(state.Forwarding.To, s.view.Node.Self()) && slices.Contains(s.forwardsTo, c.Node)
 			pending = pending || !mutual
 		}

@@ -119,12 +119,9 @@ func TestConfigure(t *testing.T) {
 	before := f.Retainer
 	expect(t, "a reload installs the chains again", effects(), Chains{"atm": nil})
 	expect(t, "and keeps the service", f.Retainer == before, true)
-	f.v.Model.Conf.KeepConnections = false
+	f.v.Model.TunnelPeers = nil
 	expect(t, "switched off", effects(), Chains{})
 	expect(t, "still off", effects(), nil)
-	f.v.Model.Conf.KeepConnections = true
-	f.v.Node.Model.Nodes = f.v.Node.Model.Nodes[1:2]
-	expect(t, "a single node", effects(), nil)
 }
 
 func TestAddedServiceStartsFromTheLastObservation(t *testing.T) {
@@ -132,9 +129,7 @@ func TestAddedServiceStartsFromTheLastObservation(t *testing.T) {
 	f.count(3)
 	plain := *f.v
 	web := *f.v
-	conf := *f.v.Model.Conf
-	conf.KeepConnections = false
-	plain.Model = &model.Service{Conf: &conf}
+	plain.Model = &model.Service{Conf: f.v.Model.Conf}
 	web.Name = "web"
 	f.forwarding.Configure(slices.Values([]*view.Service{&plain, &web}))
 	connections, _ := f.forwarding.Service("web").Status()

@@ -21,10 +21,14 @@ type Observation struct {
 	Incomplete  bool                      // the count was cut short, so there may be more connections
 	CountedAt   time.Time                 // when the count of connections began; zero means now
 	Installed   map[netip.Prefix][]string // the nodes that each VIP's forwarding rules name
-	Answering   []string                  // the peers that answer through the tunnel
+	Answering   []string                  // the peers that answer through the tunnel, or are presumed to
+	Proven      []string                  // those of Answering that have really answered
+
+	CannotForward  bool                  // the kernel or the firewall keeps this host from forwarding
+	DropsForwarded map[netip.Prefix]bool // the VIPs at which the firewall drops the packets that are forwarded to this host
 }
 
-// Chains has, for each service with keep_connections, the other nodes that may have its connections, sorted by name.
+// Chains has, for each service that keeps connections, the other nodes that may have its connections, sorted by name.
 type Chains map[string][]string
 
 // Forwarding is the part of keep_connections that all services of a node share.
@@ -52,7 +56,7 @@ func (f *Forwarding) Configure(all iter.Seq[*view.Service]) {
 	f.awaited = Chains{}
 	f.services = map[string]*Retainer{}
 	for v := range all {
-		if !v.Model.Conf.KeepConnections || !v.Node.Clustered() {
+		if !v.Model.KeepsConnections() {
 			continue
 		}
 		s := oldServices[v.Name]
@@ -64,7 +68,7 @@ func (f *Forwarding) Configure(all iter.Seq[*view.Service]) {
 		}
 		maps.DeleteFunc(s.peerRetainsSince, func(node string, _ time.Time) bool { return !v.Node.IsConfigured(node) })
 		s.readObservation()
-		f.chains[v.Name] = oldChains[v.Name]
+		f.chains[v.Name] = slices.DeleteFunc(slices.Clone(oldChains[v.Name]), func(node string) bool { return !s.isTunnelPeer(node) })
 		f.services[v.Name] = s
 	}
 	switchedOff := len(oldChains) > 0 && len(f.chains) == 0
@@ -80,13 +84,15 @@ func (f *Forwarding) Service(name string) *Retainer { return f.services[name] }
 // Observe takes the forwarder's state, and returns the services that it affects.
 func (f *Forwarding) Observe(o Observation, now time.Time) (affected []string) {
 	o.CountedAt = cmp.Or(o.CountedAt, now)
+	tunnelChanged := !slices.Equal(o.Proven, f.observed.Proven) || o.CannotForward != f.observed.CannotForward ||
+		!maps.Equal(o.DropsForwarded, f.observed.DropsForwarded)
 	f.observed = o
 	for name, s := range f.services {
 		old := *s
 		s.readObservation()
 		countMatters := s.awaitsCount || (s.role != cluster.ChainActive && s.connections != old.connections)
 		certaintyChanged := s.counted != old.counted || s.incomplete != old.incomplete
-		if countMatters || certaintyChanged || !slices.Equal(s.forwardsTo, old.forwardsTo) {
+		if countMatters || certaintyChanged || tunnelChanged || !slices.Equal(s.forwardsTo, old.forwardsTo) {
 			affected = append(affected, name)
 		}
 	}

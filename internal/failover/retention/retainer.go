@@ -15,7 +15,7 @@ import (
 )
 
 // Retainer has this node's role in a service's chain, which is the list of nodes that may have the service's connections. The role decides
-// how long this node keeps the VIPs. A nil *Retainer stands for a service without `keep_connections`. The exported methods accept nil,
+// how long this node keeps the VIPs. A nil *Retainer stands for a service that keeps no connection. The exported methods accept nil,
 // except for Adjust and ObserveLAN.
 type Retainer struct {
 	view *view.Service
@@ -25,6 +25,9 @@ type Retainer struct {
 	since       time.Time
 	electedAt   time.Time // when this node was elected; zero unless its first route is still to be announced
 	withdrawnAt time.Time // since when this node has had no route; zero while a router may have one
+
+	wasForwarded   bool      // since this node's withdrawal, an active node has been able to forward to it
+	abandonedSince time.Time // see trackAbandonment
 
 	chain []string // the peers that may have connections; nil until the peers' states are known
 	// Since when each peer in the chain has been down, or has kept connections without a route; otherwise zero.
@@ -64,6 +67,7 @@ func (s *Retainer) Adjust(route model.RouteAction, in Input) model.RouteAction {
 	s.updateChain(in.Paused)
 	s.updateSkips()
 	s.view.TrackSince(&s.withdrawnAt, route.Action != announce.Announce && !in.HasRoute)
+	s.trackAbandonment()
 	if role := s.nextRole(route.Action, in); role != s.role {
 		s.recordRole(role)
 		s.role = role
@@ -89,8 +93,8 @@ func (s *Retainer) Adjust(route model.RouteAction, in Input) model.RouteAction {
 }
 
 // nextRole returns this node's role in the chain. A node is Active while it announces, and Retaining after its withdrawal, until its
-// connections have ended or `keep_connections_for` has passed. It is then Leaving until no peer forwards to it, and finally Standby. It
-// stays in the chain only while it has the VIPs.
+// connections have ended, no active node forwards them, or `keep_connections_for` has passed. It is then Leaving until no peer forwards to
+// it, and finally Standby. It stays in the chain only while it has the VIPs.
 func (s *Retainer) nextRole(action announce.Action, in Input) cluster.ChainRole {
 	if action == announce.Announce && in.Bound {
 		return cluster.ChainActive
@@ -105,7 +109,7 @@ func (s *Retainer) nextRole(action announce.Action, in Input) cluster.ChainRole 
 	case cluster.ChainRetaining:
 		idle := s.counted && s.connections == 0 && s.view.Elapsed(s.withdrawnAt, s.grace()) && !s.countIsStale()
 		lostVIPs := in.BindingKnown && !in.Bound
-		if idle || lostVIPs || s.view.Elapsed(s.since, s.view.Model.Conf.RetentionLimit()) {
+		if idle || lostVIPs || s.view.Elapsed(s.abandonedSince, s.grace()) || s.view.Elapsed(s.since, s.view.Model.Conf.RetentionLimit()) {
 			return cluster.ChainLeaving
 		}
 	case cluster.ChainLeaving:
@@ -194,6 +198,9 @@ func (s *Retainer) recordRole(next cluster.ChainRole) {
 		event.Detail = fmt.Sprintf("%d open, for at most %s", s.connections, s.view.Model.Conf.RetentionLimit())
 	case s.role != cluster.ChainRetaining || next != cluster.ChainLeaving || s.publishedAt.IsZero():
 		return
+	case s.connections > 0 && !s.abandonedSince.IsZero():
+		event.What = "dropped"
+		event.Detail = fmt.Sprintf("%d are reset, because the active node does not forward them to this node", s.connections)
 	case s.connections > 0:
 		level = slog.LevelWarn
 		event.What = "dropped"
@@ -209,19 +216,22 @@ func (s *Retainer) recordRole(next cluster.ChainRole) {
 	s.view.Node.Record(level, event)
 }
 
-// Published returns what the other nodes need to know, and whether a count of zero connections is still to be confirmed.
+// Published returns what the other nodes need to know, and whether the count of connections is still to be confirmed.
 func (s *Retainer) Published() (state cluster.Forwarding, counting bool) {
-	switch {
-	case s == nil:
+	if s == nil {
 		return state, false
-	case s.role == cluster.ChainStandby:
-		return cluster.Forwarding{Role: s.role}, false
-	default:
-		state = cluster.Forwarding{Role: s.role, To: s.forwardsTo, Connections: s.publishedCount, Incomplete: s.incomplete, Failing: s.failing}
-		// An incomplete count of zero does not show the end of a drain.
-		zeroIsUnproven := s.role == cluster.ChainRetaining && s.incomplete && s.connections == 0
-		return state, s.awaitsCount || zeroIsUnproven
 	}
+	state = cluster.Forwarding{Role: s.role, CannotForward: s.host.observed.CannotForward, DropsForwarded: s.dropsForwarded()}
+	if s.role == cluster.ChainStandby {
+		return state, false
+	}
+	state.To = s.forwardsTo
+	state.Connections = s.publishedCount
+	state.Incomplete = s.incomplete
+	state.Failing = s.failing
+	// An incomplete count of zero does not show the end of a drain, and neither does a count of connections that are being reset.
+	zeroIsUnproven := s.role == cluster.ChainRetaining && s.incomplete && s.connections == 0
+	return state, s.awaitsCount || zeroIsUnproven || !s.abandonedSince.IsZero()
 }
 
 // Status returns the connections on this host, and the peers that may have some.

@@ -42,11 +42,11 @@ func newFixture(stored Chains) *fixture {
 	node.Cluster.Certainty = cluster.Settled
 	conf := &config.Service{
 		VIPs:            []netip.Prefix{netip.MustParsePrefix("10.255.0.10/32"), netip.MustParsePrefix("10.255.0.11/32")},
-		KeepConnections: true, KeepConnectionsFor: limit, VIP: &config.ServiceVIP{Linger: linger},
+		KeepConnections: new(true), KeepConnectionsFor: limit, VIP: &config.ServiceVIP{Linger: linger},
 	}
 	f := &fixture{
 		forwarding: NewForwarding(stored),
-		v:          &view.Service{Clock: node.Clock, Node: node, Name: "atm", Model: &model.Service{Conf: conf}},
+		v:          &view.Service{Clock: node.Clock, Node: node, Name: "atm", Model: &model.Service{Conf: conf, TunnelPeers: []string{"z", "a", "b"}}},
 		in: Input{
 			Plan: &services.Decision{}, Bound: true, BindingKnown: true, ExportTimeout: 10 * time.Second,
 			Paused: func(*cluster.NodeView) bool { return false },
@@ -93,6 +93,7 @@ func (f *fixture) count(connections int, installed ...string) (affected []string
 	return f.forwarding.Observe(Observation{
 		Connections: map[netip.Prefix]int{vips[0]: connections / 2, vips[1]: connections - connections/2},
 		Installed:   map[netip.Prefix][]string{vips[0]: installed, vips[1]: installed},
+		Proven:      []string{"a", "b", "z"},
 	}, f.v.Now)
 }
 

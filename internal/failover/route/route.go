@@ -102,7 +102,7 @@ func (s *Controller) Plan(in Election) *services.Decision {
 type Surroundings struct {
 	Views     map[string]services.View // the election's inputs
 	Exports   *export.Table
-	Retention *retention.Retainer // nil without `keep_connections`
+	Retention *retention.Retainer // nil if the service keeps no connection
 	InDrill   bool
 }
 
@@ -132,6 +132,7 @@ func (s *Controller) CarryOut(in *Surroundings) (routeChanged bool) {
 		s.fitness.EndHoldDownIfBest(plan)
 	}
 	s.fitness.AwaitEarlierNode(plan)
+	s.fitness.AwaitConnections(plan)
 	s.export.TrackRefusal(plan.Verdict, s.state.Code == services.CodeFailback)
 	return routeChanged
 }

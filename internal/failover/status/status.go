@@ -87,7 +87,8 @@ type Service struct {
 	GroupSplit  time.Time // since when no site can serve all the services that must be in one site with this service
 	GroupFaults []GroupFault
 
-	Connections int      // the service's connections on this host; counted only with `keep_connections`
+	Connections int      // the service's connections on this host; counted only if it keeps them
+	KeptBy      []string // the nodes that would keep those connections in a move
 	Chain       []string // the peers that may have connections; this node forwards the packets of unknown connections to them
 	InDrill     bool     // from the start of a drill that affects the service until the service has returned
 }

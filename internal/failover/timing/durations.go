@@ -1,6 +1,10 @@
 package timing
 
-import "time"
+import (
+	"time"
+
+	"rhid/internal/sys/conncount"
+)
 
 // Every fixed duration of the engine is here. TestInequalities checks how they depend on each other.
 
@@ -219,6 +223,8 @@ const (
 	ChainLeave = 2 * time.Second
 	// CountInterval is the shortest time between two updates of a node's connection count in gossip.
 	CountInterval = 5 * time.Second
+	// LongLived is the age from which a fail-back does not reset a connection by default.
+	LongLived = conncount.LongLivedAge
 )
 
 // These durations are for standby probes.

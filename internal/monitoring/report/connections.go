@@ -10,7 +10,7 @@ import (
 // connections lists this node's connections to a service, and those that other nodes retain.
 // Active nodes do not gossip their counts, which change all the time.
 func (s *Snapshot) connections(r *Service) []control.Connections {
-	if !r.Model.Conf.KeepConnections || s.View == nil {
+	if (!r.Model.KeepsConnections() && !r.Model.Conf.AsksToKeepConnections()) || s.View == nil {
 		return nil
 	}
 	var out []control.Connections
@@ -35,4 +35,14 @@ func (s *Snapshot) connections(r *Service) []control.Connections {
 		}
 	}
 	return out
+}
+
+// failbackWaits lists the nodes whose fail-back waits for long-lived connections.
+func failbackWaits(r *Service) (waits []control.FailbackWait) {
+	for i := range r.Plan.Candidates {
+		if c := &r.Plan.Candidates[i]; c.AwaitedConnections() > 0 {
+			waits = append(waits, control.FailbackWait{Node: c.Node, Connections: c.AwaitedConnections()})
+		}
+	}
+	return waits
 }

@@ -101,7 +101,7 @@ func (s *Snapshot) expectsTunnel(n *cluster.NodeView) bool {
 		return false
 	}
 	for _, service := range s.Model.Services {
-		shared := service.Conf.KeepConnections && slices.Contains(service.Conf.Order, n.Name)
+		shared := service.Conf.AsksToKeepConnections() && slices.Contains(service.Conf.Order, n.Name)
 		if shared && n.Service(service.Name).Forwarding.Role != cluster.ChainStarting {
 			return true
 		}

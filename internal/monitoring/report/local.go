@@ -98,23 +98,10 @@ func (l *Local) addChecks(s *Snapshot) {
 
 // CountConnections counts the established connections of each service, from the counts of the host.
 func (l *Local) CountConnections(s *Snapshot, counts conncount.Counts) {
-	byAddress := counts.Established
 	l.ConnectionsIncomplete = counts.Incomplete
 	l.Connections = map[string]int{}
 	for i := 0; i < len(s.Services) && len(l.Connections) < maxChecks; i++ {
-		n := 0
-		for _, vip := range s.Services[i].Model.Conf.VIPs {
-			if vip.IsSingleIP() {
-				n += byAddress[vip.Addr()]
-				continue
-			}
-			for address, count := range byAddress {
-				if vip.Contains(address) {
-					n += count
-				}
-			}
-		}
-		if n > 0 {
+		if n := conncount.Sum(counts.Established, s.Services[i].Model.Conf.VIPs); n > 0 {
 			l.Connections[s.Services[i].Model.Name] = n
 		}
 	}

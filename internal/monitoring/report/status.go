@@ -61,7 +61,7 @@ func (s *Snapshot) service(r *Service, vips []announce.VIPStatus) control.Servic
 		Since: r.Changed, Reason: d.Reason, VIPs: vips, Holders: s.holders(r),
 		Degraded: r.Outcome.Degraded, Maintenance: r.Outcome.Maintenance,
 		Election: control.NewElection(d), Paths: s.Paths(r), Handovers: s.handovers(r), Clients: s.clients(r), Shift: d.Shift,
-		Description: r.Model.Conf.Description, Connections: s.connections(r), KeepConnections: r.Model.Conf.KeepConnections,
+		Description: r.Model.Conf.Description, Connections: s.connections(r), KeepConnections: r.Model.Conf.AsksToKeepConnections(),
 		Remote: r.Remote, Standbys: r.Redundancy.Standbys, StandbysExpected: r.Redundancy.StandbysExpected,
 	}
 	out.StandbysConfigured = configuredStandbys(r)
@@ -69,6 +69,8 @@ func (s *Snapshot) service(r *Service, vips []announce.VIPStatus) control.Servic
 	out.Readiness = s.readiness(r)
 	out.Search = s.search(r)
 	out.Tried = r.Tried
+	out.KeptBy = r.KeptBy
+	out.FailbackWaits = failbackWaits(r)
 	for _, c := range d.Candidates {
 		if c.Node == s.Model.Self.Name { // the candidate's fitness includes operator overrides
 			out.Fitness = c.Fitness

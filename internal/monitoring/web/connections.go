@@ -11,7 +11,7 @@ func (e exposition) connections(snap *report.Snapshot, st *control.Status) {
 	retained := e.gauge("service_connections_retained", "Those that it keeps after withdrawing the service.", "service")
 	for i := range snap.Services {
 		r := &snap.Services[i]
-		if r.Remote || !r.Model.Conf.KeepConnections {
+		if r.Remote || !r.Model.KeepsConnections() {
 			continue
 		}
 		var own control.Connections

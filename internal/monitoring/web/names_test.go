@@ -46,7 +46,7 @@ func TestQueriesNameMetricsThatExist(t *testing.T) {
 	snap.Alarms = append(snap.Alarms,
 		control.Alarm{Code: control.AlarmNoStandby, Drill: true}, control.Alarm{Code: control.AlarmAllDown, Service: "s0"})
 	snap.PeerAlarms = []control.Alarm{{Code: control.AlarmNeighbourDown, Node: "lb-2"}}
-	snap.Services[0].Model.Conf.KeepConnections = true
+	snap.Services[0].Model.TunnelPeers = []string{"peer"}
 	snap.Services[0].Model.Members = append(snap.Services[0].Model.Members, "proxy")
 	snap.Servers = map[string]*checks.ProxyServers{"proxy": {List: []checks.ProxyServer{{Backend: "atm", Name: "one"}}}}
 	_, text := scrape(t, staticSource{snap: snap})

@@ -179,7 +179,7 @@ func (h *Host) checkFirewall(r *report, f firewall) {
 	}
 	ipv6 := false
 	for s, vip := range h.eachVIP {
-		if !s.Conf.KeepConnections {
+		if !s.KeepsConnections() {
 			continue
 		}
 		ipv6 = ipv6 || vip.Addr().Is6()

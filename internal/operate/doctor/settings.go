@@ -52,7 +52,7 @@ func (h *Host) isVIP(address netip.Addr) bool {
 }
 
 func (h *Host) keepsConnections() bool {
-	return len(h.Model.Nodes) > 1 && slices.ContainsFunc(h.Model.Services, func(s *model.Service) bool { return s.Conf.KeepConnections })
+	return h.Model.KeepsConnections()
 }
 
 // checkClock warns if the clock is not synchronised. Differences between the nodes' clocks have an alarm of their

@@ -191,7 +191,7 @@ func TestOnlyServicesWithoutKeepConnectionsAreReset(t *testing.T) {
 			{Name: "stops", Paths: paths, KeepConnections: true}, {Name: "elsewhere", Paths: paths},
 		},
 	}}}
-	n.cfg = &config.Config{Services: []config.Service{{Name: "keeps", KeepConnections: true}, {Name: "starts", KeepConnections: true}}}
+	n.cfg = &config.Config{Services: []config.Service{{Name: "keeps", KeepConnections: new(true)}, {Name: "starts", KeepConnections: new(true)}}}
 	if got := describeUpdate(n); !strings.Contains(got, "connections of starts, stops, and") {
 		t.Error(got)
 	}

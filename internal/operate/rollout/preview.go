@@ -162,7 +162,8 @@ func describeResets(n *node) string {
 	for i := range n.host.Status.Services {
 		s := &n.host.Status.Services[i]
 		next, _ := n.cfg.Service(cmp.Or(whole[s.Name], s.Name))
-		keepsConnections := s.KeepConnections && next.KeepConnections && n.keepsTunnel
+		stillKeeps := next.AsksToKeepConnections() || next.KeepsConnectionsByDefault()
+		keepsConnections := (s.KeepConnections || len(s.KeptBy) > 0) && stillKeeps && n.keepsTunnel
 		if slices.Contains(self.Announcing, s.Name) && len(s.Paths) > 0 && !keepsConnections {
 			reset = append(reset, s.Name)
 		}
@@ -170,7 +171,7 @@ func describeResets(n *node) string {
 	if reset == nil {
 		return ""
 	}
-	return "; this ends the established connections of " + shortList(reset) + ", and without keep_connections a fail-back ends them again"
+	return "; this ends the established connections of " + shortList(reset)
 }
 
 // markDrainedServices notes that a service moves if a step drains its active node, even if it returns afterwards.

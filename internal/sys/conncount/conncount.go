@@ -14,6 +14,7 @@ import (
 	"rhid/internal/sys/kerneltable"
 	"rhid/internal/sys/probemark"
 	"rhid/internal/sys/sockets"
+	"rhid/internal/sys/vrf"
 )
 
 const (
@@ -35,6 +36,10 @@ type Counts struct {
 	Open map[netip.Addr]int
 	// Established has those of Open that are neither opening nor closing.
 	Established map[netip.Addr]int
+	// BoundToLink has those of Open whose socket takes packets from one link only, so that no other node can forward any to it.
+	BoundToLink map[netip.Addr]int
+	// LongLived has those of Established that a count had found LongLivedAge ago. It leaves out the connections of IPVS.
+	LongLived map[netip.Addr]int
 	// Incomplete means that there may be more connections, at any address: a table was too large, or could not be read.
 	Incomplete bool
 	// Err says why a table could not be read. A table that is too large is no error.
@@ -47,6 +52,7 @@ type Counts struct {
 // and is safe for concurrent use. Its methods wait for the kernel, so the daemon's loop must not call them.
 type Counter struct {
 	read func() Counts // nil means readKernel
+	ages ages          // Only the running read uses it.
 
 	mu   sync.Mutex
 	last Counts
@@ -111,7 +117,7 @@ func (c *Counter) startIfRested() {
 	}
 	read := c.read
 	if read == nil {
-		read = readKernel
+		read = c.readKernel
 	}
 	c.done = make(chan struct{})
 	go func() {
@@ -127,13 +133,25 @@ func (c *Counter) startIfRested() {
 }
 
 // readKernel counts the sockets and the connections of IPVS. Package kerneltable limits each read in time and entries.
-func readKernel() Counts {
-	counts := Counts{Open: map[netip.Addr]int{}, Established: map[netip.Addr]int{}}
+func (c *Counter) readKernel() Counts {
+	counts := Counts{
+		Open: map[netip.Addr]int{}, Established: map[netip.Addr]int{}, BoundToLink: map[netip.Addr]int{}, LongLived: map[netip.Addr]int{},
+	}
+	layout := sync.OnceValue(vrf.ReadLayout)
+	c.ages.beginCount(time.Now())
 	err := sockets.EachTCP(openStates, func(s sockets.Socket) {
-		if hasRemoteClient(s) {
-			counts.add(s.Local.Addr(), 1, s.State == sockets.Established)
+		address := s.Local.Addr()
+		if !hasRemoteClient(s) || !counts.add(address, 1, s.State == sockets.Established) {
+			return
+		}
+		if s.Interface != 0 && layout().OfLink(s.Interface).Index != s.Interface {
+			counts.BoundToLink[address]++
+		}
+		if s.State == sockets.Established && c.ages.see(s.Cookie()) >= LongLivedAge {
+			counts.LongLived[address]++
 		}
 	})
+	c.ages.forgetClosed()
 	if _, ok := errors.AsType[sockets.MissingModuleError](err); ok {
 		err = fmt.Errorf("%w: load it", err)
 	}
@@ -147,15 +165,33 @@ func readKernel() Counts {
 	return counts
 }
 
-func (c *Counts) add(address netip.Addr, n int, established bool) {
+// add counts connections, and reports whether there was room for their address.
+func (c *Counts) add(address netip.Addr, n int, established bool) bool {
 	if len(c.Open) >= maxAddresses && c.Open[address] == 0 {
 		c.Incomplete = true
-		return
+		return false
 	}
 	c.Open[address] += n
 	if established {
 		c.Established[address] += n
 	}
+	return true
+}
+
+// Sum adds up the connections at some VIPs, from one of the maps of Counts.
+func Sum(byAddress map[netip.Addr]int, vips []netip.Prefix) (total int) {
+	for _, vip := range vips {
+		if vip.IsSingleIP() {
+			total += byAddress[vip.Addr()]
+			continue
+		}
+		for address, count := range byAddress {
+			if vip.Contains(address) {
+				total += count
+			}
+		}
+	}
+	return total
 }
 
 // noteError records the outcome of reading one table.

@@ -73,6 +73,16 @@ func (l *Listeners) At(port Port) (found []sockets.Socket) {
 	return found
 }
 
+// IsBoundToLink reports whether a port has listeners, and each takes packets from one link only, as after HAProxy's `bind … interface`.
+func (l *Listeners) IsBoundToLink(port Port) bool {
+	found := l.At(port)
+	if len(found) == 0 || slices.ContainsFunc(found, func(s sockets.Socket) bool { return s.Interface == 0 }) {
+		return false
+	}
+	wholeVRF, _ := l.Of(port.UDP).vrf.Find() //nolint:errcheck // no socket is bound to a VRF that does not exist
+	return !slices.ContainsFunc(found, func(s sockets.Socket) bool { return s.Interface == wholeVRF.Index })
+}
+
 // HasInOtherVRF reports whether a socket would get the packets for a port, if it were in the VIP's VRF.
 func (l *Listeners) HasInOtherVRF(port Port) bool {
 	protocol := l.Of(port.UDP)

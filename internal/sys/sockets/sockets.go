@@ -90,6 +90,9 @@ func (s Socket) Accepts(prefix netip.Prefix) bool {
 	return prefix.Contains(local) || (local.IsUnspecified() && (local.Is4() == prefix.Addr().Is4() || dualStack))
 }
 
+// Cookie returns the number by which the kernel identifies the socket. No later socket gets the same one.
+func (s Socket) Cookie() uint64 { return binary.NativeEndian.Uint64(s.id[idSize-8:]) }
+
 // Reset aborts a TCP connection, so that both ends get an error. It needs CAP_NET_ADMIN, and fails
 // with EOPNOTSUPP without CONFIG_INET_DIAG_DESTROY. A connection that has ended is no error.
 func (s Socket) Reset() error {

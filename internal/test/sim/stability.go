@@ -7,7 +7,6 @@ import (
 	"rhid/internal/api/control"
 	"rhid/internal/failover/timing"
 	"rhid/internal/sys/times"
-	"rhid/services"
 )
 
 const (
@@ -251,7 +250,7 @@ func (c *client) failsBack() bool {
 	return slices.ContainsFunc(c.successors(), func(h *Host) bool {
 		history := &c.vip.history[h.index]
 		preferred := slices.Index(conf.order, h.Name) < slices.Index(conf.order, c.stability.home.Name)
-		due := conf.failback.Mode == services.FailbackAuto && w.Now().Sub(history.unfitAt) >= conf.failback.Delay-time.Second
+		due := conf.failback.Mode.IsAutomatic() && w.Now().Sub(history.unfitAt) >= conf.failback.Delay-time.Second
 		_, commanded := w.overrides[overrideKey{"failback", "cluster"}]
 		pinned := w.overrides[overrideKey{"pin", "service:" + c.vip.Service}].arg == h.Name
 		return (pinned && !history.faulty) || (preferred && (due || commanded))
@@ -263,7 +262,7 @@ func (c *client) failsBack() bool {
 func (c *client) failsBackBlindly() bool {
 	w := c.vip.w
 	conf := c.vip.conf
-	return conf.failback.Mode == services.FailbackAuto && slices.ContainsFunc(c.successors(), func(h *Host) bool {
+	return conf.failback.Mode.IsAutomatic() && slices.ContainsFunc(c.successors(), func(h *Host) bool {
 		history := &c.vip.history[h.index]
 		preferred := slices.Index(conf.order, h.Name) < slices.Index(conf.order, c.stability.home.Name)
 		isDue := func(repairedAt time.Time) bool {

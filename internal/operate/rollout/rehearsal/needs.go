@@ -208,7 +208,7 @@ func (n *Node) vipFlows(service *config.Service, vip netip.Addr, p path) []Flow 
 	pathProbe.FromPort = pathProbe.ToPort
 	all := []Flow{pathProbe, p.inbound(pathProbe.Purpose, Echo, 0)}
 	_, err := net.InterfaceByName(owned.TunnelDevice)
-	isForwarded := service.KeepConnections && err == nil
+	isForwarded := (service.AsksToKeepConnections() || service.KeepsConnectionsByDefault()) && err == nil
 	for _, port := range service.Ports {
 		f := p.inbound("a service probe of "+service.Name, TCP, port)
 		f.FromPort = probemark.FirstPort
