@@ -18,7 +18,7 @@ type connectionWait struct {
 	changedAt time.Time // when the service moved among those nodes during the wait
 }
 
-// AwaitConnections decides whether a fail-back waits for long-lived connections. It runs after an election.
+// AwaitConnections decides whether a fail-back waits for long-lived connections.
 //
 // Unless the file states failback.mode, a hold-down goes on while this node would take the service from a node that serves well, and
 // the move would reset connections that are older than LongLived (30 s). It ends when they have closed, with `rhid failback`, or when
@@ -26,7 +26,7 @@ type connectionWait struct {
 //
 // Without this rule, one crash would reset every terminal twice: at the failover to the other site, and at the fail-back.
 //
-// Scripts: failback-awaits-terminals, failback-wait-survives-failover.
+// Scripts: failback-awaits-terminals, failback-wait-survives-failover, waiting-node-is-needed, stated-failback-mode-resets-terminals.
 func (s *Rater) AwaitConnections(plan *services.Decision) {
 	w := &s.connections
 	wasWaiting := s.tracker.IsPostponed()

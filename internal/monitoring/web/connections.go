@@ -7,7 +7,7 @@ import (
 
 // connections exports only this node's counts, so that a sum over the cluster is the total.
 func (e exposition) connections(snap *report.Snapshot, st *control.Status) {
-	open := e.gauge("service_connections", "TCP connections of this host to a service with keep_connections.", "service")
+	open := e.gauge("service_connections", "TCP connections of this host to a service that keeps its connections.", "service")
 	retained := e.gauge("service_connections_retained", "Those that it keeps after withdrawing the service.", "service")
 	for i := range snap.Services {
 		r := &snap.Services[i]

@@ -108,6 +108,9 @@ func (s *Script) createWorld(d *datadriven.TestData) error {
 		w.Advance(bootTime)
 	}
 	w.Locked(w.StartClients)
+	if e, isBare := w.driver.(*engines); isBare && d.HasArg("count-terminals") {
+		e.countTerminals()
+	}
 	if s.Driver == nil {
 		s.recorder = newRecorder(w, s.setup.services())
 		s.recorder.flush() // the first sample is no outage
@@ -122,6 +125,7 @@ func (s *setup) setOption(key, value string, bound *time.Duration) (err error) {
 		"udp": &s.SecondPortUDP, "idle-second-vip": &s.IdleSecondVIP, "no-routed-answers": &s.NoRoutedAnswers,
 		"two-routers": &s.TwoRouters, "standby-probes": &s.StandbyProbes, "gateway": &s.Gateway, "area-per-site": &s.AreaPerSite,
 		"kept-lsas": &s.KeptLSAs, "two-flows": &s.TwoFlows, "deployment": &s.Deployment, "defaults": &s.Defaults,
+		"count-terminals": new(bool),
 	}
 	switch key {
 	case "policy":

@@ -28,7 +28,10 @@ var connectionCostHosts = []settings{
 	{Name: "without rhid"},
 	{Name: "its twin, also without rhid"},
 	{Name: "rhid, as `rhid init` writes it", Program: rhid, Pair: true, FromInit: true, BFD: 300 * time.Millisecond},
-	{Name: "rhid with `keep_connections`", Program: rhid, Pair: true, FromInit: true, BFD: 300 * time.Millisecond, KeepConnections: true},
+	{
+		Name: "rhid with `keep_connections: false`", Program: rhid, Pair: true, FromInit: true, BFD: 300 * time.Millisecond,
+		ResetsConnections: true,
+	},
 }
 
 // TestCostOfConnections measures what rhid adds to a short connection through the active node's HAProxy.
@@ -102,7 +105,7 @@ func startLoadedHost(t *testing.T, s settings) *loadedHost {
 
 func (h *loadedHost) awaitService() {
 	h.WaitFor(h.Name+": the primary to be active", deadline, h.primaryActive)
-	if h.KeepConnections {
+	if h.Program == rhid && !h.ResetsConnections {
 		h.WaitFor(h.Name+": the rules that forward connections", deadline, func() bool {
 			return strings.Contains(h.primary.Must("nft", "list", "ruleset"), "chain resets")
 		})

@@ -39,10 +39,10 @@ type headlineFault struct {
 	// isEvent means that the kernel tells each program of the fault. keepalived can start without getting those events, and its figure
 	// would then be that of its health check.
 	isEvent bool
-	// keepsConnections adds keep_connections to rhid's file.
-	keepsConnections bool
 	// terminals is the number of idle connections that the proxy holds.
 	terminals int
+	// countLosses replaces inject in a row that counts the connections which an event resets.
+	countLosses func(*failoverBench, *testing.T) int
 }
 
 var headlineFaults = []headlineFault{
@@ -50,6 +50,8 @@ var headlineFaults = []headlineFault{
 	{name: "HAProxy hangs", inject: (*failoverBench).freezeProxy, every: probeInterval},
 	{name: "the host goes silent", inject: (*failoverBench).silenceHost, every: probeInterval},
 	{name: "the host's firewall drops the VIP", inject: (*failoverBench).dropVIP, every: probeInterval},
+	{name: "connections reset by a drain", countLosses: (*failoverBench).moveConnections},
+	{name: "connections reset when HAProxy hangs, and then recovers", countLosses: (*failoverBench).holdThroughHang},
 }
 
 // TestHeadline measures the README's table.
@@ -57,17 +59,12 @@ func TestHeadline(t *testing.T) {
 	compareOutages(t, "headline", headlineContenders, headlineFaults)
 }
 
-// TestBusyProxy measures the faults of a proxy whose clients tell rhid more, or delay the kernel's report.
-// keepalived's adverts play no part in them, so one setting is enough.
+// TestBusyProxy measures the kill of a proxy whose many sockets delay the kernel's report.
+// keepalived's adverts play no part in it, so one setting is enough.
 func TestBusyProxy(t *testing.T) {
 	terminals := terminalCount(t)
 	crowded := message.NewPrinter(language.English).Sprintf("HAProxy is killed with %d terminals", terminals)
 	compareOutages(t, "busy-proxy", headlineContenders[:2], []headlineFault{
-		{name: "HAProxy hangs", inject: (*failoverBench).freezeProxy, every: probeInterval},
-		{
-			name: "HAProxy hangs, and rhid has `keep_connections`", inject: (*failoverBench).freezeProxy, every: probeInterval,
-			keepsConnections: true,
-		},
 		{name: crowded, inject: (*failoverBench).killProxy, every: probeInterval, isEvent: true, terminals: terminals},
 	})
 }
@@ -86,7 +83,7 @@ func compareOutages(t *testing.T, section string, contenders []settings, faults 
 		for column, contender := range contenders {
 			measure := func() {
 				t.Run(fmt.Sprintf("%d-%d", row, column), func(t *testing.T) {
-					cells[row][column] = repeatFault(t, contender, fault, runs).meanSummary()
+					cells[row][column] = measureCell(t, contender, fault, runs)
 				})
 			}
 			if fault.terminals > 0 {
@@ -104,7 +101,7 @@ func compareOutages(t *testing.T, section string, contenders []settings, faults 
 		return
 	}
 	var table strings.Builder
-	fmt.Fprintf(&table, "Each cell is the mean outage of %d faults, with its 95 %% confidence interval.\n\n| fault |", runs)
+	fmt.Fprintf(&table, "Each time is the mean outage of %d faults, with its 95 %% confidence interval.\n\n| fault |", runs)
 	for _, contender := range contenders {
 		fmt.Fprintf(&table, " %s |", contender.Name)
 	}
@@ -115,9 +112,16 @@ func compareOutages(t *testing.T, section string, contenders []settings, faults 
 	figures.Publish(t, section, table.String()+"\n"+environment)
 }
 
+func measureCell(t *testing.T, contender settings, fault headlineFault, runs int) string {
+	t.Helper()
+	if fault.countLosses != nil {
+		return fmt.Sprintf("%d of %d", fault.countLosses(startFailoverBench(t, contender), t), heldConnections)
+	}
+	return repeatFault(t, contender, fault, runs).meanSummary()
+}
+
 func repeatFault(t *testing.T, contender settings, fault headlineFault, runs int) (outages samples) {
 	t.Helper()
-	contender.KeepConnections = fault.keepsConnections
 	b := startFailoverBench(t, contender)
 	b.connectEvery = fault.every
 	for len(outages) < runs && !slices.Contains(outages, math.Inf(1)) {
@@ -168,9 +172,12 @@ func initConfiguration(node *lab.Node, s settings) string {
 		"--router-asn 65000 --asn 65010 --service atm --vip 10.200.0.1 --port 9100 --haproxy 10.99.0.1:9101")...)
 	node.WriteFile("/etc/rhid/bgp.password", "benchmark\n")
 	node.Must("chmod", "600", "/etc/rhid/bgp.password")
+	additions := "    failback: {delay: 1s}\n    damping: {penalty: 0}\n"
+	if s.ResetsConnections {
+		additions += "    keep_connections: false\n"
+	}
 	return strings.NewReplacer(
 		"/var/lib/rhid/gossip.keys", "/etc/rhid/gossip.keys",
-		"# keep_connections: true", fmt.Sprint("keep_connections: ", s.KeepConnections),
-		"- name: atm\n", "- name: atm\n    failback: {delay: 1s}\n    damping: {penalty: 0}\n",
+		"- name: atm\n", "- name: atm\n"+additions,
 	).Replace(node.Must("cat", "/run/init/rhid.yaml"))
 }

@@ -24,10 +24,10 @@ const (
 
 var failoverContenders = []settings{
 	{Name: "rhid, defaults", Program: rhid, Pair: true},
-	{Name: "rhid, keep_connections", Program: rhid, Pair: true, KeepConnections: true},
-	{Name: "rhid, loss time 0.4 s", Program: rhid, Pair: true, LossTime: 400 * time.Millisecond, KeepConnections: true},
-	{Name: "rhid, BFD 100 ms", Program: rhid, Pair: true, BFD: 100 * time.Millisecond, KeepConnections: true},
-	{Name: "rhid, BFD 30 ms", Program: rhid, Pair: true, BFD: 30 * time.Millisecond, KeepConnections: true},
+	{Name: "rhid, keep_connections: false", Program: rhid, Pair: true, ResetsConnections: true},
+	{Name: "rhid, loss time 0.4 s", Program: rhid, Pair: true, LossTime: 400 * time.Millisecond},
+	{Name: "rhid, BFD 100 ms", Program: rhid, Pair: true, BFD: 100 * time.Millisecond},
+	{Name: "rhid, BFD 30 ms", Program: rhid, Pair: true, BFD: 30 * time.Millisecond},
 	{Name: "ExaBGP", Program: exabgp, Pair: true},
 	{Name: "keepalived 1 s", Program: keepalived, Pair: true, Advert: time.Second},
 	{Name: "keepalived 0.1 s", Program: keepalived, Pair: true, Advert: fastAdvert},

@@ -38,19 +38,19 @@ const programFile = "/etc/bench.conf"
 
 // settings are the input of a program's configuration template.
 type settings struct {
-	Name, Program   string
-	BFD             time.Duration // rhid's interval; the router then also reflects routes
-	FromInit        bool          // rhid runs the file of `rhid init` instead of the template
-	HAProxy         bool          // The service is HAProxy, whose exit both programs notice as an event.
-	ProxyFile       string        // HAProxy's file on this host, by which keepalived finds its process
-	KeepConnections bool
-	ServiceProbes   bool          // rhid's service has `ports`, as `rhid init` writes it
-	LossTime        time.Duration // rhid's; 0 for its default
-	Advert          time.Duration // keepalived's interval
-	Checks          int
-	HTTP            bool // otherwise TCP
-	Pair            bool // otherwise only the primary runs
-	Standby         bool
+	Name, Program     string
+	BFD               time.Duration // rhid's interval; the router then also reflects routes
+	FromInit          bool          // rhid runs the file of `rhid init` instead of the template
+	HAProxy           bool          // The service is HAProxy, whose exit both programs notice as an event.
+	ProxyFile         string        // HAProxy's file on this host, by which keepalived finds its process
+	ResetsConnections bool          // rhid's service has keep_connections: false
+	ServiceProbes     bool          // rhid's service has `ports`, as `rhid init` writes it
+	LossTime          time.Duration // rhid's; 0 for its default
+	Advert            time.Duration // keepalived's interval
+	Checks            int
+	HTTP              bool // otherwise TCP
+	Pair              bool // otherwise only the primary runs
+	Standby           bool
 }
 
 // Targets gives each check its own loopback address, so that no program can merge checks.
