@@ -30,6 +30,21 @@ type hostWatch struct {
 	at       time.Time
 	findings []doctor.Finding
 	since    map[string]time.Time // when each finding first appeared, by code and severity
+
+	boundSince time.Time // since when a listener has been bound to one link
+}
+
+// boundListeners describes the listeners that defeat `keep_connections: true`.
+func (w *hostWatch) boundListeners(h *doctor.Host) control.Condition {
+	detail := h.BoundListeners(routineInterval)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if detail == "" {
+		w.boundSince = time.Time{}
+	} else if w.boundSince.IsZero() {
+		w.boundSince = time.Now()
+	}
+	return control.Condition{Since: w.boundSince, Detail: detail}
 }
 
 // alarms logs each new finding, and returns the `host` alarms.
@@ -61,11 +76,16 @@ func (w *hostWatch) alarms(h *doctor.Host, log *slog.Logger) (alarms []control.A
 }
 
 func (q *queries) answerDoctor(ctx context.Context, _, _ string) ([]byte, error) {
-	var m *model.Model
-	if err := q.inLoop(ctx, func(l *loop) error { m = l.m; return nil }); err != nil {
+	s, err := q.snapshot(ctx)
+	if err != nil {
 		return nil, err
 	}
-	return json.Marshal(q.system.examine(m))
+	return json.Marshal(q.examineHost(s))
+}
+
+// examineHost returns doctor's checks of this host, and what the running forwarder has found without raising an alarm.
+func (q *queries) examineHost(s *report.Snapshot) []control.Finding {
+	return slices.Concat(q.system.examine(s.Model), doctor.Obstacles(s.Model, s.ForwardingObstacles()))
 }
 
 // Diagnose implements control.Source.
@@ -86,7 +106,7 @@ func (q *queries) Diagnose(ctx context.Context) (control.Diagnosis, error) {
 		return control.Diagnosis{}, err
 	}
 	unwatched := q.gatherUnwatched(ctx, cfg).Findings()
-	found := slices.Concat(q.system.examine(s.Model), result.Findings, shortages, unwatched, q.gatherPushedFiles(ctx).Findings(),
+	found := slices.Concat(q.examineHost(s), result.Findings, shortages, unwatched, q.gatherPushedFiles(ctx).Findings(),
 		doctor.Configuration(cfg, self, q.file), doctor.OtherPrograms(&status, self))
 	result.Findings = doctor.Cluster(&status, cfg, found)
 	if s.Shadow != nil {

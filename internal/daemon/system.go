@@ -106,6 +106,7 @@ func (p *hostSystem) describe(s *report.Snapshot, world Kernel) {
 	for _, f := range h.Sysctls() {
 		s.Host = append(s.Host, f.Evidence)
 	}
+	s.Forwarding.BoundListeners = p.watch.boundListeners(h)
 	s.Unread = s.Model.Unread()
 	s.Alone = world.Alone()
 	if daemons, ok := world.(interface{ Unready() []readback.Alone }); ok {

@@ -31,6 +31,9 @@ const (
 	relaxReversePath Command = "sed -i 's/^IPv6_rpfilter=.*/IPv6_rpfilter=no/' /etc/firewalld/firewalld.conf && firewall-cmd --reload"
 )
 
+// UnbindListener is the correction for a listener that takes no packet from the tunnel.
+const UnbindListener Command = "ss -ltnp | grep % # remove the interface from these listeners, such as from HAProxy's bind lines"
+
 func acceptFromNodes(protocol, port Command) Command {
 	return "nft insert rule inet filter input " + protocol + " dport " + port + " accept # or on the firewall between the nodes"
 }

@@ -294,13 +294,13 @@ func redundancyRows() []Row {
 			Grade:   GradeProblem, Command: readRunbook,
 			English: Text{
 				Title: "Connections may not survive a move",
-				Meaning: "A move may reset connections, because `keep_connections` cannot be set up, a peer does not answer through the " +
-					"tunnel, or the firewall drops or translates forwarded packets. VIPs are still announced.",
+				Meaning: "A move may reset connections, because `keep_connections: true` cannot be set up, a peer does not answer through " +
+					"the tunnel, the firewall drops or translates forwarded packets, or a listener refuses them. VIPs are still announced.",
 				Advice: "Make the correction that the alarm names. `rhid doctor` on the node prints the command.",
 			},
 			Chinese: Text{
 				Title: "连接转发故障",
-				Meaning: "切换可能重置连接：`keep_connections` 无法建立，对等节点未通过隧道应答，或防火墙丢弃、转换了隧道报文。" +
+				Meaning: "切换可能重置连接：`keep_connections: true` 无法建立，对等节点未通过隧道应答，防火墙丢弃、转换了隧道报文，或监听套接字不接收这些报文。" +
 					"VIP 照常发布。",
 				Advice: "按告警的提示处理，或执行 `rhid doctor`。",
 			},
@@ -326,6 +326,13 @@ func redundancyRows() []Row {
 						"firewalld, set `IPv6_rpfilter=no`.",
 					Chinese: "防火墙的反向路径过滤丢弃了其他节点转发来的报文。请豁免隧道接口；使用 firewalld 时，" +
 						"设置 `IPv6_rpfilter=no`。",
+				},
+				{
+					Cause: CauseBoundListener, Grade: GradeProblem,
+					Command: UnbindListener,
+					English: "A listener is bound to one interface, so it takes no packet from the tunnel. In HAProxy, remove `interface` from " +
+						"its `bind` line.",
+					Chinese: "监听套接字绑定在某个接口上，因此收不到隧道转发的报文。使用 HAProxy 时，请删除其 `bind` 行中的 `interface`。",
 				},
 				{
 					Cause: CauseTunnelSilent, Grade: GradeProblem,

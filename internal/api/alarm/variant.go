@@ -11,6 +11,14 @@ const (
 	CauseOutputChain  Cause = "output-chain"  // the host's firewall drops the packets that this node forwards
 	CauseReversePath  Cause = "reverse-path"  // the host's firewall drops the packets that are forwarded to this node
 	CauseTunnelSilent Cause = "tunnel-silent" // a live peer does not answer through the tunnel
+
+	CauseBoundListener Cause = "bound-listener" // a listener takes packets from one link only, and so none from the tunnel
+)
+
+// The further causes of doctor's finding about connections that a file keeps only by default. No alarm has them.
+const (
+	CauseNoTunnel          Cause = "no-tunnel"           // the host has refused the tunnel or its rules
+	CausePeerWithoutTunnel Cause = "peer-without-tunnel" // a live peer takes no part in forwarding
 )
 
 // CauseNarrowLink is the cause of the alarm mtu if the link of one host loses large packets.

@@ -40,6 +40,7 @@ func WithoutDaemon(node string, found []control.Finding) []control.Finding {
 // explain returns the findings together with those of the alarms. Each effect comes after its cause, and has Follows.
 func (v *clusterView) explain(found []control.Finding) (all []control.Finding) {
 	alarms, facts := v.concludeFromAlarms(v.alarms())
+	found = joinObstacles(found)
 	for i := range found {
 		facts = append(facts, fact{Finding: found[i]})
 	}

@@ -22,6 +22,7 @@ func Configuration(cfg *config.Config, node, file string) []control.Finding {
 		r.warn("config", "rhid config check "+Quote(file), "%v", warning)
 	}
 	suggestBFDBetweenSites(&r, cfg)
+	reportTakenTunnelPort(&r, cfg)
 	var failedCheck, silentServers, silentHost slowestOutage
 	for _, s := range cfg.Parts() {
 		if len(s.Order) < 2 {

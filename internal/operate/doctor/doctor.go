@@ -67,6 +67,8 @@ func (h *Host) Examine() []control.Finding {
 	rules := h.readFirewall(&r)
 	h.checkListeners(&r, rules)
 	h.checkFirewall(&r, rules)
+	h.checkBoundListeners(&r)
+	h.checkKeepalives(&r)
 	h.checkSYNProxy(&r, rules)
 	h.checkFirewalldReload(&r, rules)
 	h.checkOSPF(&r, rules)

@@ -59,7 +59,7 @@ func TestKernelVersionsForForwarding(t *testing.T) {
 		"saved since 6.9":  {[]int{6, 12}, saved, []string{"warning firewall-reload a"}},
 	} {
 		r := report{node: "a"}
-		judgeForwardingKernel(&r, "release", c.version, c.firewall)
+		judgeForwardingKernel(&r, true, "release", c.version, c.firewall)
 		if diff := cmp.Diff(c.want, summary(r.public())); diff != "" {
 			t.Errorf("%s:\n%s", name, diff)
 		}

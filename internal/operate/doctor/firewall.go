@@ -12,6 +12,7 @@ import (
 	"github.com/google/nftables/xt"
 
 	"rhid/announce/forward"
+	"rhid/internal/api/control"
 	"rhid/internal/config/model"
 	"rhid/internal/sys/hostnet"
 )
@@ -184,18 +185,18 @@ func (h *Host) checkFirewall(r *report, f firewall) {
 		}
 		ipv6 = ipv6 || vip.Addr().Is6()
 		if f.translates(vip, 0) || slices.ContainsFunc(s.Ports(), func(port uint16) bool { return f.translates(vip, port) }) {
-			r.problem("translated-vip", "docker run --network host IMAGE # the load balancer must listen in the host's network",
-				"a DNAT rule names %s or its port; if it translates the VIP, a move resets the connections of service %s in spite of keep_connections",
-				vip.Addr(), s.Name)
+			r.obstacle(s.Conf.AsksToKeepConnections(), control.SeverityProblem, causeTranslatedVIP,
+				"docker run --network host IMAGE # the load balancer must listen in the host's network",
+				"a DNAT rule names %s or its port; if it translates the VIP, a move resets the connections of service %s", vip.Addr(), s.Name)
 		}
 	}
 	if ipv6 && f.strictIPv6 != "" && !f.mentionsTunnel {
-		r.problem("reverse-path", relaxReversePath,
+		r.obstacle(h.asksToKeepConnections(), control.SeverityProblem, "reverse-path", relaxReversePath,
 			"table %s has a strict reverse-path filter, and no rule names the tunnel, so it probably drops the IPv6 packets that are forwarded here",
 			f.strictIPv6)
 	}
-	if f.closedOutput != "" && !h.Running {
-		r.warn("output-chain", acceptForwarded,
+	if f.closedOutput != "" && !h.Running && (h.asksToKeepConnections() || !f.mentionsTunnel) {
+		r.obstacle(h.asksToKeepConnections(), control.SeverityWarning, "output-chain", acceptForwarded,
 			"the output chain of table %s drops by default, and must accept forwarded packets, which are untracked; the daemon tests that",
 			f.closedOutput)
 	}

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"rhid/announce/forward"
+	"rhid/internal/api/control"
 	"rhid/internal/config/model"
 	"rhid/internal/sys/sockets"
 )
@@ -48,15 +49,16 @@ func (h *Host) checkKernel(r *report) {
 	if !h.keepsConnections() {
 		return
 	}
-	if !h.Running { // a running daemon raises an alarm for this instead
+	if !h.Running { // A running daemon has tried it already.
 		if err := forward.TryKernel(h.Model.ForwardingOptions()); errors.Is(err, os.ErrPermission) {
 			r.unchecked("the kernel's support for keep_connections", err)
 		} else if err != nil {
-			r.problem("kernel", standardKernel, "Linux %s refuses what keep_connections needs: %v", release, err)
+			r.obstacle(h.asksToKeepConnections(), control.SeverityProblem, causeKernel, standardKernel,
+				"Linux %s refuses what keep_connections needs: %v", release, err)
 		}
 	}
 	saved, _ := os.ReadFile(nftablesConf) //nolint:errcheck // many hosts have none
-	judgeForwardingKernel(r, release, version, string(saved))
+	judgeForwardingKernel(r, h.asksToKeepConnections(), release, version, string(saved))
 }
 
 // tryTCPMD5 sets a TCP MD5 key on a new socket. That fails if the kernel lacks the feature, and in FIPS mode,
@@ -73,9 +75,10 @@ func tryTCPMD5() error {
 
 // judgeForwardingKernel warns of a kernel version or a firewall reload that would disturb keep_connections.
 // firewall is the text of the rule set that the host loads at such a reload.
-func judgeForwardingKernel(r *report, release string, version []int, firewall string) {
+func judgeForwardingKernel(r *report, isAsked bool, release string, version []int, firewall string) {
 	if slices.Compare(version, []int{5, 10}) < 0 {
-		r.warn("kernel", standardKernel, "keep_connections is untested on Linux %s, and before 5.9 a lost connection may hang unreset", release)
+		r.obstacle(isAsked, control.SeverityWarning, causeKernel, standardKernel,
+			"keep_connections is untested on Linux %s, and before 5.9 a lost connection may hang unreset", release)
 	}
 	hasLine := func(prefix string) bool { return strings.Contains("\n"+firewall, "\n"+prefix) }
 	switch protects := slices.Compare(version, []int{6, 9}) >= 0; {
@@ -83,7 +86,7 @@ func judgeForwardingKernel(r *report, release string, version []int, firewall st
 		r.warn("firewall-reload", `sed -i '/^table ip6\? `+forward.Table+` /,/^}/d' `+nftablesConf,
 			"%s has a copy of rhid's tables, so Linux %s refuses to load it while rhid runs", nftablesConf, release)
 	case !protects && hasLine("flush ruleset"):
-		r.warn("firewall-reload", `sed -i 's/^flush ruleset/table inet filter; delete table inet filter/' `+nftablesConf,
+		r.add(noteUnless(isAsked), "firewall-reload", `sed -i 's/^flush ruleset/table inet filter; delete table inet filter/' `+nftablesConf,
 			"%s flushes the whole rule set, which resets forwarded connections: Linux %s cannot protect rhid's tables", nftablesConf, release)
 	}
 }

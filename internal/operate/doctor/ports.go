@@ -13,6 +13,8 @@ import (
 	"github.com/vishvananda/netlink"
 
 	"rhid/announce/forward"
+	"rhid/internal/api/alarm"
+	"rhid/internal/api/control"
 	"rhid/internal/config"
 	"rhid/internal/sys/sockets"
 	"rhid/internal/sys/vrf"
@@ -96,7 +98,9 @@ func (h *Host) checkPorts(r *report) {
 		}
 		bound := listeners.Of(p.protocol == "udp").OnPort(uint16(p.number))
 		if slices.ContainsFunc(bound, conflicts) && (p.key != tunnelKey || !h.mayShareTunnelPort(p.number)) {
-			r.problem("port-in-use", fmt.Sprintf("ss -lnp --%s sport = :%d # stop that program, or change %s", p.protocol, p.number, p.key),
+			isRequired := p.key != tunnelKey || h.asksToKeepConnections()
+			r.obstacle(isRequired, control.SeverityProblem, causePortInUse,
+				fmt.Sprintf("ss -lnp --%s sport = :%d # stop that program, or change %s", p.protocol, p.number, p.key),
 				"another program uses %s port %d, which rhid needs for %s", p.protocol, p.number, p.key)
 		}
 	}
@@ -138,10 +142,16 @@ func (h *Host) checkPeers(r *report) {
 	for i := range nodes {
 		reports[i].node = r.node
 		if nodes[i].Name != self.Name {
-			peers.Go(func() { checkPeer(&reports[i], in.Name, self.Address, &nodes[i], ports) })
+			peers.Go(func() { h.checkPeer(&reports[i], in.Name, &nodes[i], ports) })
 		}
 	}
 	peers.Wait()
+	for i := range reports { // The tunnel's port says nothing about who is to blame for the ports that rhid cannot do without.
+		if last := len(reports[i].findings) - 1; last >= 0 && reports[i].findings[last].Code == codeNotKept {
+			r.findings = append(r.findings, reports[i].findings[last])
+			reports[i].findings = reports[i].findings[:last]
+		}
+	}
 	blamePeers(r, nodes, reports)
 }
 
@@ -170,9 +180,13 @@ const causeEveryPeer = "every-peer"
 
 // checkPeer tries the ports of one peer. A refusal proves that packets get through. If the peer accepts the TCP
 // connection, its daemon runs, and the UDP ports are not tried, because a datagram would raise an alarm there.
-func checkPeer(r *report, in vrf.Name, from netip.Addr, peer *config.Node, ports []port) {
+func (h *Host) checkPeer(r *report, in vrf.Name, peer *config.Node, ports []port) {
 	for _, p := range ports {
-		switch err := tryPort(p.protocol, in, from, netip.AddrPortFrom(peer.Address, uint16(p.number))); {
+		isOptional := p.key == tunnelKey && !h.asksToKeepConnections()
+		if isOptional && !h.hasTunnelTo(peer.Name) {
+			continue
+		}
+		switch err := tryPort(p.protocol, in, h.Model.Self.Address, netip.AddrPortFrom(peer.Address, uint16(p.number))); {
 		case errors.Is(err, syscall.ECONNREFUSED): // the port is reachable
 		case err == nil:
 			return
@@ -180,6 +194,10 @@ func checkPeer(r *report, in vrf.Name, from netip.Addr, peer *config.Node, ports
 			r.problem("peer-port", acceptFromNodes(p.protocol, p.number), "node %s does not answer on tcp port %d (%s): %v",
 				peer.Name, p.number, p.key, err)
 			return
+		case isOptional:
+			r.notKept(string(alarm.CauseTunnelSilent), acceptFromNodes(p.protocol, p.number),
+				"node %s neither refuses nor answers udp port %d (%s), so a move probably resets connections", peer.Name, p.number, p.key).
+				Node = peer.Name
 		default:
 			r.warn("peer-port", acceptFromNodes(p.protocol, p.number),
 				"node %s neither refuses nor answers udp port %d (%s), so the datagram or the ICMP reply is lost", peer.Name, p.number, p.key)

@@ -279,11 +279,12 @@ func (h *Host) checkTunnelMTU(r *report) {
 	for i := range h.Model.Config.Nodes {
 		peer := &h.Model.Config.Nodes[i]
 		route := routeTo(peer.Address, netip.Addr{}, underlay)
-		if !h.keepsConnections() || h.Running || route == nil || route.Type != unix.RTN_UNICAST { // a running daemon measures the MTU itself
+		if !h.hasTunnelTo(peer.Name) || h.Running || route == nil || route.Type != unix.RTN_UNICAST { // a running daemon measures the MTU itself
 			continue
 		}
 		if link, err := netlink.LinkByIndex(linksOf(route)[0]); err == nil && cmp.Or(route.MTU, link.Attrs().MTU) < ethernet {
-			r.warn("tunnel-mtu", fmt.Sprintf("ip link set %s mtu %d # if the network allows it", Quote(link.Attrs().Name), ethernet),
+			r.add(noteUnless(h.asksToKeepConnections()), "tunnel-mtu",
+				fmt.Sprintf("ip link set %s mtu %d # if the network allows it", Quote(link.Attrs().Name), ethernet),
 				"the route to %s has an MTU of %d, so forwarded packets need fragments or a smaller MSS",
 				peer.Name, cmp.Or(route.MTU, link.Attrs().MTU))
 		}

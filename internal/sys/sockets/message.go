@@ -61,6 +61,7 @@ func parse(m diagMessage) (s Socket, ok bool) {
 	s.Remote = m.remote()
 	s.Interface = int(m.interfaceIndex())
 	s.Owned = m.inode() != 0
+	s.HasTimer = m.timer() != 0
 	s.Owner = m.uid()
 	s.Unread = int(m.receiveQueue())
 	s.Backlog = int(m.sendQueue())

@@ -38,6 +38,7 @@ type Socket struct {
 	IPv6Only      bool // a listener on :: that takes no IPv4 clients
 	QueueFull     bool // a TCP listener whose accept queue is full
 	Owned         bool // a process has accepted the connection, and has not closed it
+	HasTimer      bool // a timer runs, such as that of the keepalives or of a retransmission
 	Unread        int  // bytes, or the connections in a listener's accept queue
 	Backlog       int  // of a listener
 

@@ -99,3 +99,27 @@ func FuzzParse(f *testing.F) {
 		}
 	})
 }
+
+func TestKeepalivesShowAsATimer(t *testing.T) {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer listener.Close()
+	for want, dialer := range map[bool]*net.Dialer{true: {}, false: {KeepAlive: -1}} {
+		conn, err := dialer.Dial("tcp", listener.Addr().String())
+		if err != nil {
+			t.Fatal(err)
+		}
+		var timers []bool
+		err = EachTCP(Established, func(s Socket) {
+			if s.Local.String() == conn.LocalAddr().String() && s.Remote.String() == conn.RemoteAddr().String() {
+				timers = append(timers, s.HasTimer)
+			}
+		})
+		conn.Close()
+		if err != nil || len(timers) != 1 || timers[0] != want {
+			t.Errorf("with keepalives %v: got %v, %v", want, timers, err)
+		}
+	}
+}

@@ -113,7 +113,7 @@ func (n *Node) peerFlows() (all []Flow) {
 		if cluster.PathProbes {
 			all = append(all, p.betweenPorts("a path probe", cluster.ProbePort)...)
 		}
-		if n.Config.KeepsConnections() {
+		if n.Config.AsksToKeepConnections() { // By default the tunnel is optional, and doctor reports a closed port.
 			all = append(all, bothWays(p.inbound("the tunnel of kept connections", UDP, n.Config.Tunnel().Port))...)
 		}
 	}
@@ -208,7 +208,7 @@ func (n *Node) vipFlows(service *config.Service, vip netip.Addr, p path) []Flow 
 	pathProbe.FromPort = pathProbe.ToPort
 	all := []Flow{pathProbe, p.inbound(pathProbe.Purpose, Echo, 0)}
 	_, err := net.InterfaceByName(owned.TunnelDevice)
-	isForwarded := (service.AsksToKeepConnections() || service.KeepsConnectionsByDefault()) && err == nil
+	isForwarded := service.AsksToKeepConnections() && err == nil
 	for _, port := range service.Ports {
 		f := p.inbound("a service probe of "+service.Name, TCP, port)
 		f.FromPort = probemark.FirstPort

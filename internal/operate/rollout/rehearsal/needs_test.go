@@ -33,3 +33,17 @@ func TestNameServerIsNeeded(t *testing.T) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 }
+
+func TestTunnelIsNeededOnlyIfTheFileAsks(t *testing.T) {
+	for want, keeps := range map[bool]*bool{true: new(true), false: nil} {
+		node := Node{Name: "a1", Config: &config.Config{
+			Nodes: []config.Node{
+				{Name: "a1", Address: netip.MustParseAddr("127.0.0.1")}, {Name: "a2", Address: netip.MustParseAddr("127.0.0.2")},
+			},
+			Services: []config.Service{{Name: "atm", Order: []string{"a1", "a2"}, KeepConnections: keeps}},
+		}}
+		if got := slices.ContainsFunc(node.peerFlows(), func(f Flow) bool { return f.ToPort == 4151 }); got != want {
+			t.Errorf("the tunnel's port is needed: %v, want %v", got, want)
+		}
+	}
+}
