@@ -261,17 +261,15 @@ func printNextSteps(p page, dir string, setup *starter.Setup) {
 		fmt.Fprintln(p, "   Merge any HAProxy configuration that you have into the new files. To install")
 		fmt.Fprintf(p, "   them, add your nftables.conf, and run beside them: rhid-push-files %s\n", starter.ConfigName)
 	}
-	lastStep := "Consider keep_connections and monitoring; the file says how."
 	if setup.KeepConnections {
-		fmt.Fprintln(p, "   keep_connections needs Linux 5.10, UDP port 4151 between the nodes, and")
-		fmt.Fprintln(p, "   TCP keepalives; see /usr/share/doc/rhid/docs/how-to/connections.md.")
-		lastStep = "Consider monitoring; the file says how."
+		fmt.Fprintln(p, "   To keep connections also between sites, the network must carry them there;")
+		fmt.Fprintln(p, "   see /usr/share/doc/rhid/docs/how-to/connections.md.")
 	} else if setup.HasServersBySite() {
-		fmt.Fprintln(p, "   Without keep_connections, a service that follows its servers to another site")
+		fmt.Fprintln(p, "   Without --keep-connections, a service that follows its servers to another site")
 		fmt.Fprintln(p, "   resets the connections that the backup servers have taken meanwhile.")
 	}
 	fmt.Fprintf(p, "   Then, here: rhid rollout %s\n", doctor.Quote(filepath.Join(dir, starter.ConfigName)))
-	fmt.Fprintf(p, "3. On any node: rhid doctor\n4. %s\n", lastStep)
+	fmt.Fprintln(p, "3. On any node: rhid doctor\n4. Consider monitoring; the file says how.")
 }
 
 // writeFiles writes all generated files or none, and lists them.

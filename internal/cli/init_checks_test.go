@@ -37,8 +37,8 @@ func TestInitChoosesTheCheck(t *testing.T) {
 	const one, two = "--vip 10.255.0.10 ", "--vip db=10.255.0.10,ns=10.255.0.20 "
 	for flags, want := range map[string]struct{ services, says string }{
 		one + "--port 80":                              {"[80] [] tcp false", "may reach a server"},
-		one + "--port 80 --keep-connections":           {"[80] [] tcp true", "Linux 5.10"},
-		one + "--port 80 --keep-connections=false":     {"[80] [] tcp false", "keep_connections"},
+		one + "--port 80 --keep-connections":           {"[80] [] tcp true", "also between sites"},
+		one + "--port 80 --keep-connections=false":     {"[80] [] tcp false", "may reach a server"},
 		one + "--port 53":                              {"[53] [53] udp false", "DNS uses UDP, and also TCP"},
 		one + "--port 53/tcp":                          {"[53] [] tcp false", "may reach a server"},
 		one + "--port 53/UDP":                          {"[] [53] udp false", "even a refusal"},
@@ -46,7 +46,7 @@ func TestInitChoosesTheCheck(t *testing.T) {
 		one + "--port 3306 --haproxy 10.9.1.1":         {"[3306] [] haproxy false", "reaches no server"},
 		two + "--port 80 --haproxy ns=10.9.1.1":        {"[80] [] tcp false; [80] [] haproxy false", "may reach a server"},
 		two + "--port 22,ns=53/udp --haproxy 10.9.1.1": {"[22] [] haproxy false; [] [53] udp false", "version.bind"},
-		two + "--port 80,ns=53/udp --keep-connections": {"[80] [] tcp true; [] [53] udp false", "Linux 5.10"},
+		two + "--port 80,ns=53/udp --keep-connections": {"[80] [] tcp true; [] [53] udp false", "also between sites"},
 	} {
 		dir, out, files := initFiles(t, flagsWithoutServices+flags)
 		if got := describeServices(t, dir); got != want.services {
@@ -108,7 +108,7 @@ func TestInitWritesHAProxyForEachSite(t *testing.T) {
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Error(diff)
 	}
-	if !strings.Contains(out, "Without keep_connections") {
+	if !strings.Contains(out, "Without --keep-connections") {
 		t.Errorf("the output does not say what a move costs:\n%s", out)
 	}
 }
@@ -162,17 +162,27 @@ func TestInitRefusesWrongPortsAndServers(t *testing.T) {
 	}
 }
 
+func TestInitLeavesKeptConnectionsToTheDefault(t *testing.T) {
+	_, out, files := initFiles(t, flagsWithoutServices+"--vip 10.255.0.10 --port 3306 --haproxy 10.9.1.1")
+	if text := out + files["rhid.yaml"]; strings.Contains(text, "keep_connections") || strings.Contains(text, "failback") {
+		t.Errorf("the defaults need no key:\n%s", text)
+	}
+	if !strings.Contains(files["haproxy.cfg"], "clitcpka-idle 60s") {
+		t.Errorf("the keepalives do not suit kept connections:\n%s", files["haproxy.cfg"])
+	}
+}
+
 func TestInitAsksForHAProxy(t *testing.T) {
 	var out bytes.Buffer
 	dir := t.TempDir()
 	cmd := newInitCmd()
-	cmd.SetIn(terminalWith(t, "10.255.0.10\n3306\n\nyes\n10.9.1.1, 10.9.1.2\ny\n\x04"))
+	cmd.SetIn(terminalWith(t, "10.255.0.10\n3306\n\nyes\n10.9.1.1, 10.9.1.2\n\x04"))
 	cmd.SetOut(&screen{w: &out})
 	cmd.SetArgs(strings.Fields(flagsWithoutServices + "--dir " + dir))
 	if err := cmd.Execute(); err != nil {
 		t.Fatalf("%v\n%s", err, &out)
 	}
-	_, _, flagged := initFiles(t, flagsWithoutServices+"--vip 10.255.0.10 --port 3306 --haproxy 10.9.1.1,10.9.1.2 --keep-connections")
+	_, _, flagged := initFiles(t, flagsWithoutServices+"--vip 10.255.0.10 --port 3306 --haproxy 10.9.1.1,10.9.1.2")
 	for _, name := range []string{"rhid.yaml", "haproxy.cfg"} {
 		got, err := os.ReadFile(filepath.Join(dir, name))
 		if diff := cmp.Diff(flagged[name], string(got)); err != nil || diff != "" {

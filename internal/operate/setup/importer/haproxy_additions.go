@@ -115,14 +115,14 @@ func (c *cluster) proxyAdditions() (files []starter.File) {
 	return files
 }
 
-// noteMissingKeepalives names the frontends that need TCP keepalives for keep_connections.
+// noteMissingKeepalives names the frontends that lack the TCP keepalives that kept connections need.
 func (in *instance) noteMissingKeepalives() {
 	sendsKeepalives := func(option *directive) bool { return isOneOf(option.arg(1), "clitcpka tcpka") }
 	for _, frontend := range in.proxy.frontends {
 		hasKeepalives := slices.ContainsFunc(frontend.lines("option"), sendsKeepalives) && frontend.setting("clitcpka-idle") != nil
 		if !hasKeepalives && frontend.setting("mode").arg(1) != "http" {
-			in.host.proxy.notef(frontend.directive, "for keep_connections, add the lines \"option clitcpka\" and \"clitcpka-idle 60s\", "+
-				"so that HAProxy finds the clients that have gone")
+			in.host.proxy.notef(frontend.directive, "add the lines \"option clitcpka\" and \"clitcpka-idle 60s\", "+
+				"so that a drain does not wait for clients that have gone")
 		}
 	}
 }

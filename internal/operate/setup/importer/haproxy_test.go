@@ -132,10 +132,11 @@ func TestImportWithHAProxy(t *testing.T) {
 	}{
 		"one backend": {vrrp("interface eth0\nstate MASTER") + process, []string{single}, []string{
 			"backend: atm\n", "ports: [9100]", alone, "bfd: {", "no backend_ports", "no keep_connections", "no failback", "no damping",
+			"option clitcpka",
 		}},
 		"two backends": {vrrp("track_process { p }") + process, []string{webAndATM}, []string{
 			"frontend: terminals\n    backend: b\n", `backend_ports: ["a:80", "b:9100"]`, "ports: [80, 9100]", alone,
-			"keep_connections: true", "option clitcpka", "no all_down", "no type: process",
+			"no keep_connections", "option clitcpka", "no all_down", "no type: process",
 		}},
 		"a weighted killall": {tracked("script \"killall -0 haproxy\"\nweight 2", ""), []string{single}, []string{alone, "no penalties"}},
 		"an unread script":   {tracked("script /etc/keepalived/check_haproxy.sh", ""), []string{single}, []string{alone}},

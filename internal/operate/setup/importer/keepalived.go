@@ -179,7 +179,7 @@ func (k keepalived) settings(in *instance, members, blocks []*directive) {
 	if in.proxy != nil && in.failback.get("delay") == "0s" { // The default waits until the node has proved stable.
 		in.failback = nil
 	}
-	if in.proxy != nil && in.proxy.isShared {
+	if in.proxy != nil {
 		in.noteMissingKeepalives()
 	}
 }

@@ -229,10 +229,6 @@ func (c *cluster) writeService(w *writer, s *service) {
 	case first.withdraws && first.proxy == nil:
 		w.linef("    all_down: withdraw  # as in %s; delete it to keep the last route if the check fails on every node", c.format)
 	}
-	if first.proxy != nil && first.proxy.isShared {
-		w.linef("    # A move for one dead backend then leaves the others' clients connected. See docs/how-to/connections.md.")
-		w.linef("    keep_connections: true  # needs Linux 5.10, and UDP port 4151 between the nodes")
-	}
 	if first.bind != "" {
 		w.linef("    vip: {bind: %s}", first.bind)
 	}

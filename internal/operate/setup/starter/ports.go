@@ -54,15 +54,14 @@ func (s *Service) setPorts(ports []servicePort) {
 	}
 }
 
-// keepQuestion asks whether to turn keep_connections on. It must follow the question about the ports.
+// keepQuestion is only a flag, because the nodes of one LAN keep connections by default. It must follow the question about the ports.
 func (s *Setup) keepQuestion() *Question {
 	return &Question{
 		Flag:     "keep-connections",
-		Help:     "keep established TCP connections through planned moves; needs Linux 5.10",
-		Prompt:   "Keep established connections through planned moves? That needs Linux 5.10",
+		Help:     "keep established TCP connections also through moves between sites",
 		IsSwitch: true,
 		Propose:  func() string { return answerNo },
-		Obvious:  s.hasOnlyUDP,
+		Obvious:  func() bool { return true },
 		parse: func(words []string) error {
 			switch answer := strings.ToLower(strings.Join(words, ",")); answer {
 			case "yes", "y", "true":

@@ -25,7 +25,7 @@ type Setup struct {
 
 	OSPF OSPF // its Daemon is empty for BGP
 
-	KeepConnections bool // for the services that have TCP ports
+	KeepConnections bool // also between sites, for the services that have TCP ports
 
 	AnyAddress bool // its Questions also accept loopback and link-local addresses
 
