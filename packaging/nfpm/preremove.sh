@@ -6,7 +6,7 @@ remove | 0)
 	if [ -d /run/systemd/system ]; then
 		systemctl --no-reload disable --now rhid-drill.timer rhid.service rhid-exec.socket rhid-exec.service rhid-dns.service
 	fi
-	# A stop leaves the tunnel and VIPs of keep_connections for the next start.
+	# A stop leaves the tunnel and VIPs of kept connections for the next start.
 	if [ -e /sys/class/net/rhid-forward ]; then
 		/usr/bin/rhid cleanup || true
 	fi
