@@ -56,7 +56,7 @@ expected outage after a fault.`,
 			}
 			return show(cmd, e.diagnosis, !e.diagnosis.OK, func(p page) {
 				printDiagnosis(p, &e.diagnosis)
-				if !e.diagnosis.OK && len(e.status.Services) > 0 {
+				if !e.diagnosis.OK && e.status != nil && len(e.status.Services) > 0 {
 					p.say("For the clients, %s; rhid status shows who serves them", summariseServices(e.status.Services))
 				}
 			})
