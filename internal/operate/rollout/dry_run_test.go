@@ -192,7 +192,7 @@ func TestOnlyServicesWithoutKeepConnectionsAreReset(t *testing.T) {
 		},
 	}}}
 	n.cfg = &config.Config{Services: []config.Service{{Name: "keeps", KeepConnections: new(true)}, {Name: "starts", KeepConnections: new(true)}}}
-	if got := describeUpdate(n); !strings.Contains(got, "connections of starts, stops, and") {
+	if got := describeUpdate(n); !strings.HasSuffix(got, "connections of starts, stops") {
 		t.Error(got)
 	}
 }

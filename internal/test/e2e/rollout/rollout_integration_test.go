@@ -61,7 +61,7 @@ func startFleet(t *testing.T) *fleet {
 	f.lab.Node("router").WriteFile("/tmp/rhid.conf", f.op.Run("cat /root/router-10.1.0.1.conf"))
 	f.lab.Node("router").Must("vtysh", "-f", "/tmp/rhid.conf")
 	f.config = f.op.Run("cat /root/rhid.yaml") + "\n"
-	f.succeed(f.edit("# keep_connections: true", "keep_connections: true\n    failback: {delay: 2s}"), "")
+	f.succeed(f.edit("\n    order:", "\n    keep_connections: true\n    failback: {delay: 2s}\n    order:"), "")
 	return f
 }
 

@@ -29,7 +29,7 @@ func bootPair(t *testing.T) *fleet {
 	f.op.Run(`cd /root; dpkg -i *.deb; rhid init --node lb-1=10.1.0.11,lb-2=10.1.0.12 --router 10.1.0.1 \
 		--router-asn 65000 --asn 65010 --vip 10.255.0.10 --port 8080 --allow 10.255.0.10; rhid config check rhid.yaml`)
 	f.config = f.op.Run("cat /root/rhid.yaml") + "\n"
-	f.config = f.edit("# keep_connections: true", "failback: {delay: 2s}", "\nsites:", "\nconfirm_removals: false\nsites:")
+	f.config = f.edit("\n    order:", "\n    failback: {delay: 2s}\n    order:", "\nsites:", "\nconfirm_removals: false\nsites:")
 	f.configureRouter(f.config)
 	return f
 }
