@@ -28,7 +28,7 @@ routing_packages='^\./(announce|internal/test/(lab|e2e/(announcing|bfd|bgp|migra
 alone_routing_packages=$routing_packages'|^\./internal/test/e2e/(planned|routers)/'
 alone_clients_packages='^\./internal/(observe/clientwatch|test/e2e/(clients|workloads))/'
 # Most tests of these install the package.
-installing_packages='^\./(packaging|internal/test/e2e/(deployment|manual|proxy|rollout))(/|$)'
+installing_packages='^\./(packaging|internal/test/e2e/(deployment|manual|proxy|rollout|terminals))(/|$)'
 names() { xargs -r grep -ohE '^func Test[A-Z][A-Za-z0-9_]*\(t ' | sed -E 's/^func (.*)\(t /\1/' | sort -u; }
 
 # select_files FILES sets tests and pkgs. Tests are selected by name, so another tier must not have the same.
