@@ -46,6 +46,7 @@ func TestFailbackFromOtherSiteWaitsForTerminals(t *testing.T) {
 	// The stopped proxy keeps its sockets, so b1 still counts the terminals when a1 must take over.
 	b.hosts["b1"].Run("systemctl kill --signal STOP haproxy")
 	b.awaitActive("counter", "a1")
+	b.hosts["b1"].Run("systemctl kill --signal CONT haproxy") // A terminal whose request b1 has acknowledged sends nothing until then.
 	branches["counter"].closeAndWantResets(terminalsPerFamily)
 }
 
