@@ -56,15 +56,19 @@ func printFailbackWaits(p page, all []control.Service) {
 			total += s.FailbackWaits[0].Connections
 		}
 	}
-	if len(waiting) > maxListedRows {
-		p.say("the fail-back of %d services waits for %s to close; rhid failback resets them", len(waiting), longLived(total))
+	if len(waiting) == 0 {
 		return
 	}
-	for _, s := range waiting {
-		first := s.FailbackWaits[0]
-		p.say("%s: the fail-back to %s waits for %s to close; rhid failback %s resets them",
-			s.Name, first.Node, longLived(first.Connections), doctor.Quote(s.Name))
+	if len(waiting) > maxListedRows {
+		p.say("the fail-back of %d services waits for %s to close; rhid failback resets them", len(waiting), longLived(total))
+	} else {
+		for _, s := range waiting {
+			first := s.FailbackWaits[0]
+			p.say("%s: the fail-back to %s waits for %s to close; rhid failback %s resets them",
+				s.Name, first.Node, longLived(first.Connections), doctor.Quote(s.Name))
+		}
 	}
+	fmt.Fprintln(p)
 }
 
 func longLived(connections int) string { return count(connections, "long-lived connection") }

@@ -58,7 +58,7 @@ func (b *bank) wantFailbackToWait(service string) {
 		return isOnlyOn(s, "b1") && slices.Contains(s.FailbackWaits, control.FailbackWait{Node: "a1", Connections: terminalsPerBranch})
 	})
 	want := fmt.Sprintf("%s: the fail-back to a1 waits for %d long-lived connections to close", service, terminalsPerBranch)
-	if out := b.rhid("status"); !strings.Contains(out, want) {
-		b.t.Errorf("want %q in the status", want)
+	if out := b.rhid("status"); !strings.Contains(out, want) || !strings.Contains(out, "\n\nNODE ") {
+		b.t.Errorf("want %q in the status, set apart from the table of nodes", want)
 	}
 }
