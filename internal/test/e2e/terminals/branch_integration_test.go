@@ -33,8 +33,9 @@ func (b *bank) connectBranch(service, node string) *branch {
 	b.t.Helper()
 	br := &branch{bank: b, families: map[string]*lab.Terminals{}}
 	for _, address := range b.addresses(service) {
-		options := lab.TerminalOptions{Held: terminalsPerFamily, Idle: idlePerFamily, RequestEvery: 250 * time.Millisecond, Timeout: hangLimit}
-		terminals := b.Node("client").StartTerminals(address, options)
+		terminals := b.Node("client").StartTerminals(address, lab.TerminalOptions{
+			Held: terminalsPerFamily, Idle: idlePerFamily, RequestEvery: 250 * time.Millisecond, Timeout: hangLimit,
+		})
 		if held := terminals.Result().Held; held[node] != terminalsPerFamily {
 			b.t.Fatalf("the terminals of %s are on %v, want %s", address, held, node)
 		}
@@ -55,6 +56,16 @@ func (br *branch) wantWorking(after string) {
 		if result := terminals.Result(); result.Losses() > 0 {
 			br.bank.t.Fatalf("after %s, %s has lost terminals: %v\n%+v\n%s", after, address, result, result.Lost,
 				br.bank.operator.Ask("rhid events | tail -40"))
+		}
+	}
+}
+
+// wantSendersLost checks, without waiting, that every terminal that sends has learned of its loss.
+func (br *branch) wantSendersLost() {
+	br.bank.t.Helper()
+	for address, terminals := range br.families {
+		if result := terminals.Result(); len(result.Lost) != terminalsPerFamily-idlePerFamily {
+			br.bank.t.Errorf("%s: some terminals still wait after the move: %v", address, result)
 		}
 	}
 }

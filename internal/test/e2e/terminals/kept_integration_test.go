@@ -85,7 +85,10 @@ func (b *bank) rollOutWithRestarts() {
 	}
 }
 
+// hangProxy has new clients arrive meanwhile, because their wait is what tells a hung proxy from lost statistics.
 func (b *bank) hangProxy() {
+	newClients := b.Node("client").Probe(b.addresses("atm")[0], 100*time.Millisecond)
+	defer newClients.Stop()
 	route := b.Node("router-a").WatchFIB("10.255.0.1/32")
 	defer route.Close()
 	b.hosts["a1"].Run("systemctl kill --signal STOP haproxy")

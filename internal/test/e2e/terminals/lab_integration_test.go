@@ -98,7 +98,9 @@ func (b *bank) writeFiles() {
 	testfile.Write(b.t, b.operator.File("/root/rhid.yaml"), config, 0o644)
 }
 
-func (b *bank) generated(name string) string { return testfile.Read(b.t, b.operator.File("/root"), name) }
+func (b *bank) generated(name string) string {
+	return testfile.Read(b.t, b.operator.File("/root"), name)
+}
 
 // The routers' configurations of the line between the sites. The arguments are the numbers of this site and of the other.
 const (
@@ -150,7 +152,8 @@ func (b *bank) startRouter(site, number, otherNumber string) {
 		text += " neighbor 10.0.0.1 passive\n neighbor fd00::1 passive\n"
 	}
 	text += b.generated("router-10."+number+".0.1.conf") + b.generated("router-fd00-"+number+"--1.conf")
-	addresses := strings.NewReplacer("IPV6-ADDRESS-OF-a1", "fd00:1::11", "IPV6-ADDRESS-OF-a2", "fd00:1::12", "IPV6-ADDRESS-OF-b1", "fd00:2::11")
+	const placeholder = "IPV6-ADDRESS-OF-"
+	addresses := strings.NewReplacer(placeholder+"a1", "fd00:1::11", placeholder+"a2", "fd00:1::12", placeholder+"b1", "fd00:2::11")
 	labcluster.LoadFRRText(b.t, router, nil, addresses.Replace(text))
 }
 

@@ -6,15 +6,15 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-
-	"rhid/internal/api/control"
 )
+
+const closeTunnelPort = `nft 'table inet bank { chain input { type filter hook input priority 0; udp dport 4151 drop; }; }'`
 
 // TestObstacleResetsTerminalsAtOnce has hosts on which forwarding cannot work. The file has not asked for it, so that is no fault.
 func TestObstacleResetsTerminalsAtOnce(t *testing.T) {
 	t.Parallel()
 	for name, script := range map[string]string{
-		"closed port":       `nft 'table inet bank { chain input { type filter hook input priority 0; udp dport 4151 drop; }; }'`,
+		"closed port":       closeTunnelPort,
 		"bind to interface": `sed -i '/^  bind /s/$/ interface eth1/' ` + proxyFile,
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -29,6 +29,23 @@ func TestObstacleResetsTerminalsAtOnce(t *testing.T) {
 			b.awaitRest()
 		})
 	}
+}
+
+// TestPortClosedJustBeforeDrainHangsNoTerminal has a tunnel that has worked until now, so the drain cannot foresee the resets.
+func TestPortClosedJustBeforeDrainHangsNoTerminal(t *testing.T) {
+	t.Parallel()
+	b := startBank(t, variant{})
+	terminals := b.connectBranch("atm", "a1")
+	for _, h := range b.hosts {
+		h.Run(closeTunnelPort)
+	}
+	if out := b.rhid("drain node:a1 --wait 30s"); strings.Contains(out, "remain") {
+		t.Error("the drain says that connections remain")
+	}
+	b.awaitActive("atm", "a2")
+	terminals.wantSendersLost()
+	terminals.closeAndWantResets(terminalsPerFamily)
+	b.wantNoAlarm()
 }
 
 // TestStrictURPFHangsNoTerminal has routers that drop a packet unless their route to its source leads back over the same link.
@@ -66,18 +83,16 @@ func (b *bank) drainAndWantResets(subject, active, successor string) {
 		b.t.Error("want the drain to say that it is safe to stop, and that no connection remains")
 	}
 	b.awaitActive("atm", successor)
+	terminals.wantSendersLost()
 	terminals.closeAndWantResets(terminalsPerFamily)
-	b.wantNoForwardingAlarm()
+	b.wantNoAlarm()
 }
 
-// wantNoForwardingAlarm ignores other alarms, because a drain itself reduces the redundancy.
-func (b *bank) wantNoForwardingAlarm() {
+func (b *bank) wantNoAlarm() {
 	b.t.Helper()
 	for name, h := range b.hosts {
-		for _, alarm := range h.Status().Alarms {
-			if alarm.Code == control.AlarmForwarding {
-				b.t.Errorf("%s has the alarm %+v", name, alarm)
-			}
+		if status := h.Status(); len(status.Services) == 0 || len(status.Alarms) > 0 {
+			b.t.Errorf("want a status without alarms from %s, got %+v", name, status.Alarms)
 		}
 	}
 }
