@@ -8,9 +8,10 @@ import (
 )
 
 // connections lists this node's connections to a service, and those that other nodes retain.
-// Active nodes do not gossip their counts, which change all the time.
+// Active nodes do not gossip their counts, which change all the time. The nodes of another LAN may retain connections even if this
+// node has no tunnel.
 func (s *Snapshot) connections(r *Service) []control.Connections {
-	if (!r.Model.KeepsConnections() && !r.Model.Conf.AsksToKeepConnections()) || s.View == nil {
+	if (!r.Model.Conf.KeepsConnectionsByDefault() && !r.Model.Conf.AsksToKeepConnections()) || s.View == nil {
 		return nil
 	}
 	var out []control.Connections
