@@ -39,6 +39,7 @@ type family struct {
 	hopLimit            uint32 // offset of the TTL in the IP header
 	headerSize          uint16
 	loopback            netip.Addr
+	icmp                byte   // the protocol number
 	tooBig              clause // matches the ICMP error of path MTU discovery
 
 	// testSource and testGateway belong to the self-test: a source address that no network uses, and a gateway on the tunnel.
@@ -47,12 +48,12 @@ type family struct {
 
 func families() []family {
 	return []family{{
-		name: "ip", title: "IPv4", etherType: unix.ETH_P_IP,
+		name: "ip", title: "IPv4", etherType: unix.ETH_P_IP, icmp: unix.IPPROTO_ICMP,
 		id: nftables.TableFamilyIPv4, addressType: nftables.TypeIPAddr, source: 12, destination: 16, headerSize: 20,
 		loopback: netip.AddrFrom4([4]byte{127, 0, 0, 1}), tooBig: nft.HeaderIs(unix.IPPROTO_ICMP, 0, 3, 4),
 		hopLimit: 8, testSource: netip.AddrFrom4([4]byte{192, 0, 0, 8}), testGateway: owned.TunnelSubnet().Addr().Next().Next().Next(),
 	}, {
-		name: "ip6", title: "IPv6", etherType: unix.ETH_P_IPV6,
+		name: "ip6", title: "IPv6", etherType: unix.ETH_P_IPV6, icmp: unix.IPPROTO_ICMPV6,
 		id: nftables.TableFamilyIPv6, addressType: nftables.TypeIP6Addr, source: 8, destination: 24, headerSize: 40,
 		loopback: netip.IPv6Loopback(), tooBig: nft.HeaderIs(unix.IPPROTO_ICMPV6, 0, 2),
 		hopLimit: 7, testSource: netip.MustParseAddr("100::151"), testGateway: netip.MustParseAddr("fe80::151"),
@@ -118,9 +119,17 @@ func bareReset() clause { return nft.HeaderIs(unix.IPPROTO_TCP, 13, flagRST) }
 // deviceIs matches a device by its name, because nft cannot load a saved rule with the index of a device that does not
 // exist yet.
 func deviceIs(key expr.MetaKey, device string) clause {
+	return clause{nft.LoadMeta(key), nft.Equals(deviceName(device)...)}
+}
+
+func notFromTunnel() clause {
+	return clause{nft.LoadMeta(expr.MetaKeyIIFNAME), differs(deviceName(Device)...)}
+}
+
+func deviceName(device string) []byte {
 	name := make([]byte, unix.IFNAMSIZ)
 	copy(name, device)
-	return clause{nft.LoadMeta(key), nft.Equals(name...)}
+	return name
 }
 
 // metaSDIFNAME is the interface that a packet arrived on, after its VRF device has taken it over (Linux 5.6).
@@ -139,6 +148,11 @@ func hasSocket() clause {
 
 func destinationIsLocal() clause {
 	return clause{&expr.Fib{Register: 1, FlagDADDR: true, ResultADDRTYPE: true}, nft.Equals(nft.Native(unix.RTN_LOCAL)...)}
+}
+
+// destinationIsOnInputDevice matches a packet for an address of the device on which it has arrived.
+func destinationIsOnInputDevice() clause {
+	return clause{&expr.Fib{Register: 1, FlagDADDR: true, FlagIIF: true, ResultADDRTYPE: true}, nft.Equals(nft.Native(unix.RTN_LOCAL)...)}
 }
 
 func sourceIsRemote() clause {

@@ -2,9 +2,9 @@
 //
 // A packet that this host's TCP would answer with a reset goes through a VXLAN tunnel
 // to the nodes that may have its connection. The kernel does all of that, so forwarding
-// continues while the process is stopped. A [Forwarder] reconciles the tunnel and the
-// nftables rules, probes the peers and counts local connections. It needs CAP_NET_ADMIN
-// and CAP_NET_RAW; a network namespace can have only one.
+// continues for a [Lease] after the process has ended. A [Forwarder] reconciles the tunnel
+// and the nftables rules, probes the peers and counts local connections. It needs
+// CAP_NET_ADMIN and CAP_NET_RAW; a network namespace can have only one.
 //
 // See docs/how-to/connections.md for the requirements, and maintainers/limits.md for the packet path.
 package forward

@@ -25,6 +25,7 @@ const (
 type Forwarder struct {
 	options          Options
 	flowLimit        uint32
+	lifetimes        lifetimes
 	ownTables        bool            // protect the tables if the kernel can; see nft.OwnedTable
 	lacks            missingFeatures // kernel features that are known in advance to be missing
 	updated, changed chan struct{}
@@ -42,7 +43,7 @@ type Forwarder struct {
 // Invalid options are reported in [Status.Err].
 func New(options Options) *Forwarder {
 	return &Forwarder{
-		options: options.withDefaults(), flowLimit: defaultFlowLimit, ownTables: true,
+		options: options.withDefaults(), flowLimit: defaultFlowLimit, lifetimes: defaultLifetimes(), ownTables: true,
 		updated: make(chan struct{}, 1), changed: make(chan struct{}, 1), recount: make(chan struct{}, 1),
 	}
 }
@@ -125,11 +126,13 @@ func (f *Forwarder) Recount() { announce.Signal(f.recount) }
 // Changed signals that Status has changed. Signals are coalesced.
 func (f *Forwarder) Changed() <-chan struct{} { return f.changed }
 
-// Run works until ctx ends, and leaves the tunnel and the rules in the kernel. Call it once.
+// Run works until ctx ends, and leaves the tunnel and the rules in the kernel, where they work for another [Lease].
+// Call it once.
 func (f *Forwarder) Run(ctx context.Context) {
 	r := newReconciler(f.options, f.flowLimit)
 	r.tables.mayOwn = f.ownTables
 	r.tables.lacks = f.lacks
+	r.tables.lifetimes = f.lifetimes
 	defer r.close()
 	for {
 		select {
@@ -178,6 +181,7 @@ func (f *Forwarder) runWhileNeeded(ctx context.Context, r *reconciler) {
 		case <-f.updated:
 		case <-verify.C:
 			verify.Reset(phase.Until(verifyInterval))
+			r.renewIfDue()
 			due = !time.Now().Before(trustedUntil) || !r.seemsIntact()
 		case <-probe.C:
 			due = r.prober.runRound()

@@ -93,11 +93,11 @@ func TryKernel(options Options) error {
 }
 
 func setUpOnce(options Options) error {
-	link, err := ensureDevice(options, vrf.Device{}, vrf.Device{})
+	link, err := ensureDevice(options, vrf.Device{}, vrf.Device{}, Lease)
 	if err != nil {
 		return fmt.Errorf("creating a VXLAN device: %w", err)
 	}
-	t := tables{options: options, flowLimit: 1}
+	t := tables{options: options, flowLimit: 1, lifetimes: defaultLifetimes()}
 	defer t.session.Close()
 	wanted := plan{device: link.Attrs().Index, vips: map[netip.Prefix]hops{}}
 	for _, f := range families() {

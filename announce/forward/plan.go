@@ -7,8 +7,6 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
-
-	"rhid/internal/sys/owned"
 )
 
 // endpoint is a peer with its addresses inside the tunnel. They survive restarts and changes of membership.
@@ -30,7 +28,7 @@ func tunnelMAC(name string) [6]byte {
 // Assigned IPv4 gateways are neither changed nor reused, because the installed rules refer to them.
 func newEndpoints(self Peer, peers []Peer, assigned map[[6]byte]netip.Addr) (endpoints map[string]endpoint, warnings []string) {
 	endpoints = map[string]endpoint{}
-	subnet := owned.TunnelSubnet()
+	subnet := gatewaySubnet()
 	free := netip.AddrFrom4([4]byte([]byte(largeProbeTarget))).Next()
 	taken := map[netip.Addr]bool{}
 	for _, gateway := range assigned {

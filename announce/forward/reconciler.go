@@ -20,6 +20,7 @@ type reconciler struct {
 	prober            *prober
 	tables            tables
 	selfTest          selfTest
+	renewed           renewals
 	claim             *claim.Claim
 	overlay, underlay vrf.Device // the VRFs of the VIPs and of the node's address
 	awaited           []string   // see Forwarder.Await
@@ -29,13 +30,18 @@ type reconciler struct {
 }
 
 func newReconciler(options Options, flowLimit uint32) *reconciler {
-	return &reconciler{options: options, prober: newProber(options), tables: tables{options: options, flowLimit: flowLimit}}
+	return &reconciler{
+		options: options, prober: newProber(options), tables: tables{options: options, flowLimit: flowLimit, lifetimes: defaultLifetimes()},
+	}
 }
 
 // claimName is the name of the claim on the device and the tables, which exist only once on a host.
 const claimName = "forward"
 
+// close leaves the kernel with a whole lease.
 func (r *reconciler) close() {
+	r.renewed = renewals{}
+	r.renewIfDue()
 	r.prober.close()
 	r.tables.session.Close()
 	r.claim.Release()
@@ -60,6 +66,7 @@ func (r *reconciler) reconcile(desired Desired) Status {
 	}
 	var status Status
 	status.Err = r.apply(desired, &status)
+	r.renewIfDue()
 	if errors.Is(status.Err, os.ErrPermission) {
 		status.Err = fmt.Errorf("%w (rhid needs CAP_NET_ADMIN and CAP_NET_RAW)", status.Err)
 	}
@@ -90,7 +97,7 @@ func (r *reconciler) findVRFs() error {
 // apply brings the device, its neighbour entries and the rules to the desired state. The order of the steps ensures that no
 // rule uses a missing entry, and that the port is never open without its filter.
 func (r *reconciler) apply(desired Desired, status *Status) error {
-	link, err := ensureDevice(r.options, r.overlay, r.underlay)
+	link, err := ensureDevice(r.options, r.overlay, r.underlay, r.tables.lifetimes.lease)
 	if err != nil {
 		return fmt.Errorf("setting up the VXLAN device %s: %w", Device, err)
 	}
@@ -147,6 +154,7 @@ func (r *reconciler) remove() error {
 	}
 	r.claim.Release()
 	r.tables.installed = nil
+	r.renewed = renewals{}
 	r.conntrack = false
 	r.claim = nil
 	return nil

@@ -39,6 +39,7 @@ const (
 func isFilledByPackets(set string) bool {
 	return slices.Contains([]string{
 		refusedSet, finalSet, relayedSet, overflowSet, markErasedSet, translatedSet, toTunnelSet, toLoopbackSet, fromTunnelSet,
+		leaseSet, runningSet,
 	}, set)
 }
 
@@ -53,7 +54,8 @@ type ruleWriter struct {
 	rules   int
 	err     error
 
-	lacks missingFeatures
+	lacks     missingFeatures
+	lifetimes lifetimes
 }
 
 func (w *ruleWriter) writeTable(flowLimit uint32) {
@@ -64,6 +66,7 @@ func (w *ruleWriter) writeTable(flowLimit uint32) {
 	for _, name := range []string{overflowSet, markErasedSet} {
 		w.addSet(&nftables.Set{Name: name, KeyType: nftables.TypeInetProto, Dynamic: true, HasTimeout: true, Timeout: eventTimeout, Size: 16})
 	}
+	w.writeLeaseSets()
 	w.addChain("ignore")(accept())
 	w.writePrerouting()
 	w.writeInput()
@@ -99,6 +102,7 @@ func (w *ruleWriter) writePrerouting() {
 	rule(nft.Drop())
 
 	rule = w.addChain("admit")
+	rule(hasExpired(leaseSet), goTo("refuse"))
 	rule(nft.SetMark(w.options.Mark, w.options.tunnelMark()))
 	w.dispatch(rule, "admit", w.toVIP(), w.writeAdmitChain)
 	rule(goTo("refuse"))
@@ -156,6 +160,10 @@ func (w *ruleWriter) writeInput() {
 	}
 	rule(nft.Drop())
 
+	rule = w.addChain("yield") // TCP's reset for this packet leaves the host
+	rule(nft.ProtocolIs(unix.IPPROTO_TCP), addToSet(w.inboundFlow(), finalSet))
+	rule(accept())
+
 	w.dispatch(w.addChain("ignore-vips"), "sources", w.fromVIP(), func(hops) string { return "ignore" })
 
 	rule = w.addBaseChain("input", nftables.ChainHookInput, firstPriority)
@@ -183,9 +191,14 @@ func (w *ruleWriter) writeVIPChain(via hops) string {
 	copied := w.options.copyMark()
 	flow := w.inboundFlow()
 	rule = w.addChain(name)
+	rule(hasExpired(leaseSet), accept())
 	rule(loopbackIs(expr.MetaKeyIIF), goTo(loopback))
 	if w.options.VRF != "" {
 		rule(w.arrivedOn(w.options.VRF), goTo(local))
+	} else {
+		// Another program, such as keepalived, has the VIP on the uplink, and no daemon is left to notice that a peer has died.
+		// In a VRF, the input device is the one on which rhid itself has the VIP.
+		rule(hasExpired(runningSet), notFromTunnel(), destinationIsOnInputDevice(), goTo("yield"))
 	}
 	rule(w.arrivedOn(Device), markIs(w.options.tunnelMark(), 0), recordEvent(markErasedSet))
 	if via.next.IsValid() {
@@ -275,6 +288,7 @@ func (w *ruleWriter) arrivedOn(device string) clause {
 // writeOutput suppresses the resets of flows that another node may have, and records those flows.
 func (w *ruleWriter) writeOutput() {
 	rule := w.addChain("suppress")
+	rule(hasExpired(leaseSet), accept())
 	rule(loopbackIs(expr.MetaKeyOIF), accept())
 	rule(inSet(w.outboundFlow(), finalSet), accept())
 	rule(addToSet(w.outboundFlow(), refusedSet), nft.Drop())
@@ -288,6 +302,7 @@ func (w *ruleWriter) writeOutput() {
 	})
 
 	rule = w.addBaseChain("output", nftables.ChainHookOutput, firstPriority)
+	w.writeRenewal(rule)
 	rule(bareReset(), goTo("resets"))
 	w.writeSelfTest(rule)
 	if w.plan.conntrack { // a SYN proxy has accepted a handshake, and opens the connection in the client's name
@@ -297,7 +312,9 @@ func (w *ruleWriter) writeOutput() {
 	}
 	if w.plan.maxPacket != 0 || !w.options.canFragment() {
 		size := cmp.Or(uint16(w.plan.maxPacket), w.options.unfragmentedSize())
-		w.addChain("clamp")(lowerMSS(size - w.headerSize - tcpHeaderSize))
+		clamp := w.addChain("clamp")
+		clamp(hasExpired(leaseSet), accept())
+		clamp(lowerMSS(size - w.headerSize - tcpHeaderSize))
 		w.dispatch(w.addChain("handshakes"), "handshakes", w.fromVIP(), func(hops) string { return "clamp" })
 		rule(tcpFlags(flagSYN, flagSYN), goTo("handshakes"))
 	}

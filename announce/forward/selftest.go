@@ -30,8 +30,12 @@ const (
 	selfTestInterval = 30 * time.Second
 )
 
+func (f family) fromTestSource() clause {
+	return clause{f.loadAddress(1, f.source), nft.Equals(f.testSource.AsSlice()...)}
+}
+
 func (w *ruleWriter) writeSelfTest(output func(...clause)) {
-	isTest := clause{w.loadAddress(1, w.source), nft.Equals(w.testSource.AsSlice()...)}
+	isTest := w.fromTestSource()
 	output(isTest, hasSocket(), w.toTunnel(w.testGateway), w.toLoopback(), nft.Drop())
 
 	rule := w.addBaseChain("self-test", nftables.ChainHookPostrouting, lastPriority)
@@ -83,7 +87,7 @@ func (r *reconciler) updateSelfTest() {
 func (f family) blockedDevices(p plan) (blocked []string) {
 	vip := f.firstVIP(p)
 	port := binary.BigEndian.AppendUint16(nil, uint16(rand.Uint32()))
-	if !vip.IsValid() || !f.sendTestPacket(vip, port) {
+	if !vip.IsValid() || !f.sendToRules(testPacket(f.testSource, vip, port)) {
 		return nil
 	}
 	for _, output := range []struct{ set, device string }{{toTunnelSet, Device}, {toLoopbackSet, "lo"}} {
@@ -112,12 +116,12 @@ func testPacket(source, vip netip.Addr, sourcePort []byte) []byte {
 	return ippacket.Header{From: source, To: vip, Protocol: unix.IPPROTO_TCP, HopLimit: hopLimit}.Packet(tcp)
 }
 
-// sendTestPacket sends the self-test's packet by the route to the loopback address. It reports whether the packet
+// sendToRules sends a packet from testSource by the route to the loopback address. It reports whether the packet
 // reached the rules: they drop the original, so that sending fails with EPERM.
-func (f family) sendTestPacket(vip netip.Addr, sourcePort []byte) bool {
+func (f family) sendToRules(packet []byte) bool {
 	domain := unix.AF_INET
 	route := unix.Sockaddr(&unix.SockaddrInet4{Addr: [4]byte{127, 0, 0, 1}})
-	if vip.Is6() {
+	if f.loopback.Is6() {
 		domain = unix.AF_INET6
 		route = &unix.SockaddrInet6{Addr: f.loopback.As16()}
 	}
@@ -126,6 +130,6 @@ func (f family) sendTestPacket(vip netip.Addr, sourcePort []byte) bool {
 		return false
 	}
 	defer unix.Close(socket)
-	err = unix.Sendto(socket, testPacket(f.testSource, vip, sourcePort), unix.MSG_DONTWAIT, route)
+	err = unix.Sendto(socket, packet, unix.MSG_DONTWAIT, route)
 	return errors.Is(err, unix.EPERM)
 }

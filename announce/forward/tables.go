@@ -28,6 +28,7 @@ const (
 type tables struct {
 	options   Options
 	flowLimit uint32
+	lifetimes lifetimes
 	session   nft.Session
 	installed *installation
 	unpruned  int // transactions since the last pruning
@@ -131,6 +132,7 @@ func (t *tables) replace(wanted plan, deleteFirst ...nft.Table) (*installation, 
 			conn.FlushTable(conn.AddTable(f.table()))
 			w := ruleWriter{
 				family: f, conn: conn, options: t.options, plan: wanted, suffix: suffix, names: map[string]bool{}, lacks: t.lacks,
+				lifetimes: t.lifetimes,
 			}
 			w.writeTable(t.flowLimit)
 			if w.err != nil {

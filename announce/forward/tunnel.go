@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/netip"
 	"slices"
+	"time"
 
 	"github.com/vishvananda/netlink"
 	"github.com/vishvananda/netlink/nl"
@@ -35,7 +36,7 @@ func findDevice() (netlink.Link, error) {
 }
 
 // ensureDevice adopts a matching device, or creates one and leaves it down.
-func ensureDevice(options Options, overlay, underlay vrf.Device) (netlink.Link, error) {
+func ensureDevice(options Options, overlay, underlay vrf.Device, lease time.Duration) (netlink.Link, error) {
 	lower, err := ensureLowerDevice(overlay, underlay)
 	if err != nil {
 		return nil, fmt.Errorf("adding the dummy device %s: %w", lowerDevice, err)
@@ -63,7 +64,7 @@ func ensureDevice(options Options, overlay, underlay vrf.Device) (netlink.Link, 
 		sameVRFs := existing.MasterIndex == overlay.Index && existing.VtepDevIndex == lower
 		// Other source ports are no reason to replace the device. That can take a second, and the peers would then reset its connections.
 		if sameTunnel && sameVRFs && bytes.Equal(existing.HardwareAddr, mac[:]) {
-			return link, configureDevice(link)
+			return link, configureDevice(link, lease)
 		}
 		if err := netlink.LinkDel(link); err != nil {
 			return nil, err
@@ -72,7 +73,7 @@ func ensureDevice(options Options, overlay, underlay vrf.Device) (netlink.Link, 
 	if err := netlink.LinkAdd(wanted); err != nil {
 		return nil, err
 	}
-	return wanted, configureDevice(wanted)
+	return wanted, configureDevice(wanted, lease)
 }
 
 // sourcePorts returns the smallest range of source ports that has the tunnel's own port. Connection tracking must see one
@@ -107,16 +108,20 @@ func ensureLowerDevice(overlay, underlay vrf.Device) (int, error) {
 	return link.Attrs().Index, err
 }
 
-func configureDevice(link netlink.Link) error {
+// gatewaySubnet returns the subnet of the tunnel's addresses. It is half of the reserved one, whose length release 0.11.0
+// uses. After a rollback, that release therefore adds permanent addresses, instead of adopting ones that expire.
+func gatewaySubnet() netip.Prefix {
+	return netip.PrefixFrom(owned.TunnelSubnet().Addr(), owned.TunnelSubnet().Bits()+1)
+}
+
+func configureDevice(link netlink.Link, lease time.Duration) error {
 	if link.Attrs().MTU != deviceMTU {
 		if err := netlink.LinkSetMTU(link, deviceMTU); err != nil {
 			return fmt.Errorf("setting the MTU: %w", err)
 		}
 	}
 	// Loose reverse-path filtering needs an address on the device too.
-	for _, target := range []string{smallProbeTarget, largeProbeTarget} {
-		mask := net.CIDRMask(owned.TunnelSubnet().Bits(), 32)
-		address := &netlink.Addr{IPNet: &net.IPNet{IP: net.IP(target), Mask: mask}, Scope: unix.RT_SCOPE_LINK}
+	for _, address := range probeAddresses(gatewaySubnet().Bits(), lease) {
 		if err := netlink.AddrAdd(link, address); err != nil && !errors.Is(err, unix.EEXIST) {
 			return fmt.Errorf("adding %s: %w", address, err)
 		}
@@ -204,7 +209,7 @@ func listNeighbourEntries(device int) (map[string]netlink.Neigh, error) {
 func assignedGateways(entries map[string]netlink.Neigh) map[[6]byte]netip.Addr {
 	gateways := map[[6]byte]netip.Addr{}
 	for _, entry := range entries {
-		if address, _ := netip.AddrFromSlice(entry.IP.To4()); owned.TunnelSubnet().Contains(address) && len(entry.HardwareAddr) == 6 {
+		if address, _ := netip.AddrFromSlice(entry.IP.To4()); gatewaySubnet().Contains(address) && len(entry.HardwareAddr) == 6 {
 			gateways[[6]byte(entry.HardwareAddr)] = address
 		}
 	}

@@ -21,7 +21,8 @@ func Cleanup(ctx context.Context, s Settings) ([]string, error) {
 	return CleanupExcept(ctx, s, nil)
 }
 
-// CleanupExcept is like Cleanup, but the given VIPs stay local. Their announcement routes are still removed.
+// CleanupExcept is like Cleanup, but the given VIPs stay local for as long as the tunnel lasts; see ExpireWithTunnel.
+// Their announcement routes are still removed.
 func CleanupExcept(ctx context.Context, s Settings, keep []netip.Prefix) ([]string, error) {
 	if err := s.Validate(); err != nil {
 		return nil, fmt.Errorf("kernel settings: %w", err)
@@ -52,11 +53,16 @@ func cleanupVRF(ctx context.Context, k stack, s Settings, device vrf.Device, kee
 	if err != nil {
 		return nil, err
 	}
+	w.address.own = locals
+	tunnel, err := findTunnelAddress(k)
+	errs := []error{err}
 	for _, p := range keep {
-		delete(locals, p)
+		if tunnel.prefix.IsValid() {
+			errs = append(errs, w.address.expireWith(tunnel, p))
+			delete(locals, p)
+		}
 	}
 	var done []string
-	var errs []error
 	note := func(what string, err error) {
 		if err != nil {
 			errs = append(errs, err)

@@ -161,6 +161,9 @@ func routeMessage(r route) []nl.NetlinkRequestData {
 	if r.link != 0 {
 		data = append(data, uint32Attr(unix.RTA_OIF, uint32(r.link)))
 	}
+	if r.life > 0 {
+		data = append(data, uint32Attr(unix.RTA_EXPIRES, uint32(r.life/time.Second)))
+	}
 	if r.src.IsValid() {
 		data = append(data, nl.NewRtAttr(unix.RTA_PREFSRC, r.src.AsSlice()))
 	}
@@ -303,6 +306,7 @@ func parseAddr(m []byte) (addr, bool) {
 		case unix.IFA_FLAGS:
 			a.flags = uint32Of(value)
 		case unix.IFA_CACHEINFO:
+			a.life = time.Duration(uint32Of(value[min(len(value), 4):])) * time.Second
 			a.stamp = uint32Of(value[min(len(value), unix.SizeofIfaCacheinfo-4):])
 		}
 	}

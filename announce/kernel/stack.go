@@ -51,6 +51,8 @@ type route struct {
 	proto   uint8
 	scope   uint8      // IPv4 only
 	src     netip.Addr // preferred source; invalid if there is none, or it is the kernel's own choice
+
+	life time.Duration // IPv6 only: a positive value makes an added route expire. It is not read back
 }
 
 // String formats the relevant fields in the style of "ip route".
@@ -98,6 +100,8 @@ type addr struct {
 	proto  uint8  // IFA_PROTO, 0 before Linux 5.18
 	flags  uint32
 	stamp  uint32 // kernel timestamp of the last update
+
+	life time.Duration // what is left of the valid lifetime; more than a century for a permanent address
 }
 
 // String formats the relevant fields in the style of "ip address".

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"rhid/announce/forward"
+	"rhid/announce/kernel"
 	"rhid/internal/failover"
 	"rhid/internal/failover/retention"
 	"rhid/internal/monitoring/report"
@@ -38,14 +39,26 @@ type forwarding struct {
 	report    report.Forwarding
 }
 
-// cleanUpForwarding removes the tunnel if the daemon has stopped with no connection left. Otherwise the tunnel stays.
-func (d *Daemon) cleanUpForwarding(context.Context) error {
+// cleanUpForwarding removes the tunnel if the daemon has stopped with no connection left. Otherwise the tunnel and the
+// VIPs that are still local stay until the tunnel's lease ends.
+func (d *Daemon) cleanUpForwarding(ctx context.Context) error {
 	l := d.loop
 	if l == nil || l.engine.Phase() != failover.Stopped || len(l.forwarding.desired.VIPs) == 0 {
 		return nil
 	}
 	if l.engine.NeedsForwarding() {
-		d.log.Info("the tunnel and the VIPs with connections stay in the kernel; rhid cleanup removes them")
+		var vips []netip.Prefix
+		for _, vip := range l.forwarding.desired.VIPs {
+			vips = append(vips, vip.Prefix)
+		}
+		// The deadline of the stop may have passed, and this takes only milliseconds.
+		if err := kernel.ExpireWithTunnel(context.WithoutCancel(ctx), l.m.Kernel, vips); err != nil {
+			d.log.Warn("VIPs may stay on this host until rhid starts again; rhid cleanup removes them", "error", err)
+		}
+		if d.forwarder.Status().Err == nil {
+			d.log.Info("the tunnel and the VIPs with connections stay in the kernel for a restart, and then expire; "+
+				"rhid cleanup removes them at once", "for", forward.Lease)
+		}
 		return nil
 	}
 	if _, err := forward.Cleanup(); err != nil {

@@ -2,10 +2,12 @@ package nft
 
 import (
 	"crypto/sha256"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/google/nftables"
 	"github.com/vishvananda/netlink/nl"
@@ -139,6 +141,17 @@ func (t Table) Keys(set string) (keys []string, err error) {
 		}
 	}
 	return keys, err
+}
+
+// Expirations returns the time that each element of a set with timeouts has left.
+func (t Table) Expirations(set string) (left []time.Duration, err error) {
+	elements, err := t.dumpElements(set)
+	for _, element := range nlattr.All(elements) {
+		if value := nlattr.Find(element, unix.NFTA_SET_ELEM_EXPIRATION); len(value) == 8 {
+			left = append(left, time.Duration(binary.BigEndian.Uint64(value))*time.Millisecond)
+		}
+	}
+	return left, err
 }
 
 func (t Table) dumpElements(set string) (elements []byte, err error) {

@@ -79,7 +79,7 @@ const (
 // LeaseAddress returns the address on lo that expires unless the daemon renews it.
 func LeaseAddress() netip.Prefix { return netip.MustParsePrefix("169.254.151.1/32") }
 
-// TunnelSubnet returns the subnet on TunnelDevice.
+// TunnelSubnet returns the subnet that is reserved for TunnelDevice.
 func TunnelSubnet() netip.Prefix { return netip.MustParsePrefix("169.254.152.0/22") }
 
 // TierGateway returns the next hop of a tier's IPv4 routes. No host has that address.
@@ -88,5 +88,8 @@ func TierGateway(tier int) netip.Addr { return netip.AddrFrom4([4]byte{169, 254,
 // IsAddress reports whether an address of the host, with the length of its subnet, exists only for rhid's own use.
 // A VIP is no such address, because programs on the host use it.
 func IsAddress(address netip.Prefix) bool {
-	return address.Addr().IsLinkLocalUnicast() && (address == LeaseAddress() || address.Masked() == TunnelSubnet())
+	if !address.Addr().IsLinkLocalUnicast() {
+		return false
+	}
+	return address == LeaseAddress() || (TunnelSubnet().Contains(address.Addr()) && address.Bits() >= TunnelSubnet().Bits())
 }
