@@ -183,12 +183,6 @@ func setUDPSourcePort(port uint16) clause {
 	}
 }
 
-// carriesARP matches a VXLAN packet with an ARP frame in it.
-func carriesARP() clause {
-	const etherTypeOffset = 8 + 8 + 12 // after the headers of UDP and VXLAN, and two MAC addresses
-	return clause{nft.LoadHeader(1, etherTypeOffset, 2), nft.Equals(binary.BigEndian.AppendUint16(nil, unix.ETH_P_ARP)...)}
-}
-
 func clearMark() clause {
 	return clause{&expr.Immediate{Register: 1, Data: nft.Native(0)}, &expr.Meta{Key: expr.MetaKeyMARK, SourceRegister: true, Register: 1}}
 }

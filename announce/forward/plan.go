@@ -86,7 +86,8 @@ func compareVIPPorts(a, b vipPort) int {
 
 // plan holds everything variable that the rules depend on.
 type plan struct {
-	device    int // interface index
+	device    int    // interface index
+	underlay  string // the VRF of the node's address; empty for the default VRF
 	endpoints map[string]endpoint
 	vips      map[netip.Prefix]hops
 	ports     map[vipPort]hops // the ports whose hops differ from those of their VIP
@@ -140,7 +141,7 @@ func (p plan) selectHops(self string, vip netip.Prefix, chain []string) (via hop
 }
 
 func (p plan) equal(other plan) bool {
-	sameHost := p.device == other.device && p.conntrack == other.conntrack && p.maxPacket == other.maxPacket
+	sameHost := p.device == other.device && p.underlay == other.underlay && p.conntrack == other.conntrack && p.maxPacket == other.maxPacket
 	sameHops := maps.Equal(p.vips, other.vips) && maps.Equal(p.ports, other.ports)
 	return sameHost && sameHops && maps.Equal(p.endpoints, other.endpoints)
 }

@@ -120,6 +120,7 @@ func (r *reconciler) apply(desired Desired, status *Status) error {
 	}
 	wanted := newPlan(r.options.Self.Name, desired.VIPs, endpoints, usable)
 	wanted.device = link.Attrs().Index
+	wanted.underlay = string(r.underlay.Name)
 	wanted.conntrack = r.conntrack
 	if err := wanted.describeVIPs(r.overlay); err != nil {
 		return err

@@ -120,13 +120,6 @@ func (w *ruleWriter) writePrerouting() {
 	}
 }
 
-// isTunnelPacket matches the tunnel's outer packets. Other overlays may share the port.
-func (w *ruleWriter) isTunnelPacket() clause {
-	const vniOffset = 12
-	hasVNI := clause{nft.LoadHeader(1, vniOffset, 3), nft.Equals(binary.BigEndian.AppendUint32(nil, w.options.VNI)[1:]...)}
-	return slices.Concat(nft.HeaderIs(unix.IPPROTO_UDP, 2, binary.BigEndian.AppendUint16(nil, w.options.Port)...), hasVNI)
-}
-
 // writeAdmitChain writes the chain for tunnelled packets to a VIP, and returns its name. If this host no longer has the
 // VIP, the chain relays the packet or answers with a reset. Routing the packet would cause a loop, or hang the client.
 func (w *ruleWriter) writeAdmitChain(via hops) string {
@@ -148,19 +141,9 @@ func (w *ruleWriter) writeAdmitChain(via hops) string {
 }
 
 func (w *ruleWriter) writeInput() {
-	rule := w.addChain("peers")
-	senders := []netip.Addr{w.options.Self.Address} // this node sends the self-test
-	for _, name := range slices.Sorted(maps.Keys(w.plan.endpoints)) {
-		senders = append(senders, w.plan.endpoints[name].Address)
-	}
-	for _, address := range senders {
-		if w.contains(address) {
-			rule(clause{w.loadAddress(1, w.source), nft.Equals(address.AsSlice()...)}, accept())
-		}
-	}
-	rule(nft.Drop())
+	w.writeTunnelPortChain()
 
-	rule = w.addChain("yield") // TCP's reset for this packet leaves the host
+	rule := w.addChain("yield") // TCP's reset for this packet leaves the host
 	rule(nft.ProtocolIs(unix.IPPROTO_TCP), addToSet(w.inboundFlow(), finalSet))
 	rule(accept())
 
@@ -168,7 +151,7 @@ func (w *ruleWriter) writeInput() {
 
 	rule = w.addBaseChain("input", nftables.ChainHookInput, firstPriority)
 	rule(hasSocket(), accept()) // nearly all local traffic ends here
-	rule(w.isTunnelPacket(), goTo("peers"))
+	rule(w.toTunnelPort(), goTo("tunnel-port"))
 	w.dispatch(rule, "input", w.toVIP(), w.writeVIPChain)
 }
 
@@ -308,7 +291,7 @@ func (w *ruleWriter) writeOutput() {
 	if w.plan.conntrack { // a SYN proxy has accepted a handshake, and opens the connection in the client's name
 		rule(loopbackIs(expr.MetaKeyOIF), tcpFlags(flagSYN|flagACK, flagSYN), sourceIsRemote(), addToSet(w.inboundFlow(), finalSet))
 		// See Options.sourcePorts. Only probes may change here: Linux would not correct the outer checksum of a client's packet.
-		rule(w.isTunnelPacket(), carriesARP(), setUDPSourcePort(w.options.Port))
+		rule(w.isTunnelPacket(), carries(unix.ETH_P_ARP), setUDPSourcePort(w.options.Port))
 	}
 	if w.plan.maxPacket != 0 || !w.options.canFragment() {
 		size := cmp.Or(uint16(w.plan.maxPacket), w.options.unfragmentedSize())

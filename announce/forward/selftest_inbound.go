@@ -24,13 +24,14 @@ const (
 
 func (w *ruleWriter) writeInboundTest(fromTunnelRule func(...clause)) {
 	isTest := append(nft.HeaderIs(unix.IPPROTO_TCP, 4, []byte(testNumbers[:4])...),
-		nft.LoadHeader(1, 8, 4), nft.Equals([]byte(testNumbers[4:])...))
+		nft.LoadHeader(1, 8, 4), nft.Equals([]byte(testNumbers[4:])...), nft.LoadHeader(1, 13, 1), nft.Equals(flagACK))
 	if w.plan.conntrack { // unlike a client's packet, the test packet belongs to no connection
 		fromTunnelRule(isTest, clause{&expr.Notrack{}})
 	}
 	fromTunnelRule(isTest, nft.SetMark(w.options.Mark, w.options.tunnelMark()), accept())
 	rule := w.addBaseChain("inbound-self-test", nftables.ChainHookPrerouting, lastPriority)
-	rule(fromTunnel(), isTest, w.recordSourcePort(fromTunnelSet), nft.Drop())
+	rule(fromTunnel(), isTest, w.recordSourcePort(fromTunnelSet))
+	rule(fromTunnel(), isTest, nft.Drop()) // A full set would skip a drop in the rule above.
 }
 
 // filtersReversePath reports whether a reverse-path filter drops the packets from the tunnel. It returns false if the
