@@ -73,6 +73,7 @@ func keepConnectionsUnderShippedUnit(t *testing.T, deb string) {
 			}
 		}
 	}
+	wantVIPsToExpire(t, old)
 	for _, node := range nodes {
 		if denied := node.Ask("journalctl -o cat -u rhid | grep -iE 'forward.*not (permitted|supported)|Control process exited'"); denied != "" {
 			t.Errorf("%s logged:\n%s", node.Name, denied)
@@ -84,6 +85,20 @@ func keepConnectionsUnderShippedUnit(t *testing.T, deb string) {
 	if strings.Contains(left, forward.Device) || strings.Contains(left, "10.255.0.1") || strings.Contains(left, "fd00:255::1") {
 		t.Errorf("removing the package left:\n%s", left)
 	}
+}
+
+// wantVIPsToExpire checks that the VIPs with retained connections end with the tunnel while the daemon is stopped, and only then.
+func wantVIPsToExpire(t *testing.T, h *hostlab.Host) {
+	const countExpiring = "ip route show table all proto 151 | grep -cE '^local (10.255.0.1 dev rhid-forward|fd00:255::1 .*expires)'"
+	h.Run("systemctl stop rhid")
+	if count := h.Ask(countExpiring); count != "2" {
+		t.Errorf("%s of 2 VIPs expire after a stop:\n%s", count, h.Run("ip addr; ip route show table all"))
+	}
+	if addresses := h.Run("ip -4 addr show dev " + forward.Device); strings.Contains(addresses, "forever") {
+		t.Errorf("the tunnel does not expire:\n%s", addresses)
+	}
+	h.Run("systemctl start rhid")
+	h.Until("no VIP expires under the running daemon", func() bool { return h.Ask(countExpiring) == "0" })
 }
 
 // crashAndWait kills the unit's daemon and waits until systemd has restarted it.

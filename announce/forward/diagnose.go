@@ -21,7 +21,6 @@ const damageNotice = 5 * time.Minute
 // host's firewall.
 func (r *reconciler) diagnose(status *Status) {
 	installed := r.tables.installed
-	r.updateSelfTest()
 	if r.selfTest.filtered != nil {
 		status.ReversePathFiltered = true
 		status.filteredFamilies = r.selfTest.filtered

@@ -60,6 +60,11 @@ func families() []family {
 	}}
 }
 
+func familyOf(address netip.Addr) family {
+	all := families()
+	return all[slices.IndexFunc(all, func(f family) bool { return f.contains(address) })]
+}
+
 func (f family) tableID() nft.Table { return nft.Table{Name: Table, Family: f.id} }
 
 func (f family) table() *nftables.Table { return f.tableID().Object() }

@@ -81,14 +81,14 @@ type Desired struct {
 
 // Status is a snapshot. Its slices and maps are shared and must not be modified.
 type Status struct {
-	Pending  bool     // the latest Set has not been attempted yet
-	Err      error    // why the kernel does not have the desired state; retried every second
+	Pending  bool     // the latest Set has not been attempted yet, or a new member of a chain awaits its first probes
+	Err      error    // why the kernel does not have the desired state; retried every second at first, and later every minute
 	Warnings []string // problems that affect only some peers or connections
 	Notices  []string // problems that forwarding copes with
 	// NarrowPaths has the paths that lose packets which this host's link would carry, sorted by peer.
 	NarrowPaths []NarrowPath
 	// OutputBlocked and ReversePathFiltered say what the self-test has found: the host's firewall drops the packets that
-	// this node forwards, or those that are forwarded to it. Each also has a warning.
+	// this node forwards, or those that are forwarded to it. Each also has a warning. The rules then reset those connections.
 	OutputBlocked, ReversePathFiltered bool
 	filteredFamilies                   []string // the titles of the families that ReversePathFiltered is about
 
@@ -104,7 +104,7 @@ type Status struct {
 
 // PeerStatus is the result of probing a peer through the tunnel.
 type PeerStatus struct {
-	Answers        bool // the peer is used in chains; presumed until Probed
+	Answers        bool // the peer belongs in chains; presumed until Probed
 	Probed         bool // it has answered or timed out at least once
 	DropsFragments bool // small probes arrive and full-size probes do not
 	MaxPacket      int  // with DropsFragments: the largest client packet that arrives; 0 until it is measured

@@ -170,3 +170,17 @@ func TestEachMissingFeatureIsTriedOnce(t *testing.T) {
 		}
 	}
 }
+
+func TestFirewallFaultMustOutlastAReload(t *testing.T) {
+	fault := findings{blocked: []string{Device}, unsendable: []string{"IPv4"}}
+	var s selfTest
+	start := time.Now()
+	for second, step := range []struct {
+		found   findings
+		changed bool
+	}{{fault, false}, {fault, false}, {findings{}, false}, {fault, false}, {fault, false}, {fault, false}, {fault, true}, {findings{}, true}} {
+		if changed := s.record(step.found, start.Add(time.Duration(second)*time.Second), reloadTime); changed != step.changed {
+			t.Errorf("second %d: changed is %t", second, changed)
+		}
+	}
+}

@@ -164,7 +164,11 @@ func (f *Forwarder) runWhileNeeded(ctx context.Context, r *reconciler) {
 			r.awaited = f.awaited
 			r.prober.resting = f.resting
 			f.mu.Unlock()
+			probedDevice := r.prober.device
 			status := r.reconcile(*desired)
+			if r.prober.device != probedDevice {
+				probe.Reset(0)
+			}
 			f.publish(desired, status)
 			if len(desired.VIPs) == 0 && status.Err == nil {
 				return
@@ -200,7 +204,7 @@ func (f *Forwarder) publish(attempted *Desired, status Status) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	old := f.status
-	status.Pending = attempted != f.desired
+	status.Pending = status.Pending || attempted != f.desired
 	if len(attempted.VIPs) > 0 {
 		status.Connections = old.Connections
 		status.Incomplete = old.Incomplete

@@ -36,6 +36,8 @@ var (
 	// In each family, an address and an AnyIP prefix.
 	prefixes = []string{"10.255.0.10/32", "fd00:255::10/128", "10.255.1.0/24", "fd00:255:1::/64"}
 	targets  = []string{"10.255.0.10:80", "[fd00:255::10]:80", "10.255.1.7:80", "[fd00:255:1::7]:80"}
+
+	shortLifetimes = lifetimes{lease: 15 * time.Second, running: 3 * time.Second}
 )
 
 func TestMain(m *testing.M) {
@@ -51,6 +53,7 @@ type agentOptions struct {
 	PlainTables bool
 	NoReject    bool
 	Resting     bool
+	ShortLease  bool
 }
 
 type agentStatus struct {
@@ -69,6 +72,9 @@ func runAgent(encoded string) error {
 	f.flowLimit = options.FlowLimit
 	f.ownTables = !options.PlainTables
 	f.lacks.reject = options.NoReject
+	if options.ShortLease {
+		f.lifetimes = shortLifetimes
+	}
 	f.SetResting(options.Resting)
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
@@ -113,6 +119,7 @@ type network struct {
 	plainTables bool // as before Linux 6.9
 	noReject    bool // as before Linux 5.9
 	resting     bool
+	shortLease  bool
 	agents      map[string]*lab.Proc
 }
 
@@ -187,7 +194,7 @@ func (n *network) serve(host string) {
 // startAgent runs without root, so /proc/sys is not writable, and with only two of the unit's capabilities.
 func (n *network) startAgent(host string) {
 	self := n.desired.Peers[slices.Index(hosts, host)]
-	options, err := json.Marshal(agentOptions{Options{Self: self}, n.flowLimit, n.plainTables, n.noReject, n.resting})
+	options, err := json.Marshal(agentOptions{Options{Self: self}, n.flowLimit, n.plainTables, n.noReject, n.resting, n.shortLease})
 	if err != nil {
 		n.t.Fatal(err)
 	}

@@ -37,8 +37,8 @@ type liveness struct {
 	misses        int       // consecutive unanswered probes of the size that the search has found
 }
 
-// newLiveness returns the state of a new peer, which is presumed to answer. Waiting for proof would reset the peer's
-// connections at every restart of rhid.
+// newLiveness returns the state of a new peer, which is presumed to answer. Otherwise it would leave the chains at every
+// restart of rhid. The rules are stricter: see reconciler.usablePeers.
 func newLiveness(peer Peer) *liveness {
 	return &liveness{peer: peer, status: PeerStatus{Answers: true}}
 }

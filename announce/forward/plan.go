@@ -71,7 +71,9 @@ type hops struct {
 	next  netip.Addr // for packets from the tunnel
 
 	virtual bool // IPVS has the VIP's connections, and may hide them from connection tracking
-	absent  bool // the VIP is not local; only set in a VRF, where the rules cannot ask for that on every kernel
+	// absent means that packets from the tunnel cannot reach the VIP on this host. Either a reverse-path filter drops them,
+	// or the VIP is not local in its VRF, where the rules cannot ask for that on every kernel.
+	absent bool
 }
 
 // vipPort is one TCP port of a VIP.
@@ -138,6 +140,28 @@ func (p plan) selectHops(self string, vip netip.Prefix, chain []string) (via hop
 		}
 	}
 	return via
+}
+
+// changeHops applies a change to the hops of all VIPs and ports of a family.
+func (p plan) changeHops(f family, change func(*hops)) {
+	for prefix, via := range p.vips {
+		if f.contains(prefix.Addr()) {
+			change(&via)
+			p.vips[prefix] = via
+		}
+	}
+	for key, via := range p.ports {
+		if f.contains(key.prefix.Addr()) {
+			change(&via)
+			p.ports[key] = via
+		}
+	}
+}
+
+// forwardNowhere leaves unknown connections to TCP, which resets them.
+func (via *hops) forwardNowhere() {
+	via.first = netip.Addr{}
+	via.next = netip.Addr{}
 }
 
 func (p plan) equal(other plan) bool {

@@ -156,6 +156,9 @@ func (p *prober) judgePeers() (changed bool) {
 
 // untilNextRound returns the pause after a round. At rest, the rounds share the wake-ups of the process's other jobs.
 func (p *prober) untilNextRound(phase beat.Phase) time.Duration {
+	if p.device == 0 {
+		return time.Hour // Opening the socket starts a round.
+	}
 	if p.slow {
 		return max(phase.Until(restInterval), probeInterval)
 	}

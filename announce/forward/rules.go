@@ -102,7 +102,7 @@ func (w *ruleWriter) writePrerouting() {
 	rule(nft.Drop())
 
 	rule = w.addChain("admit")
-	rule(hasExpired(leaseSet), goTo("refuse"))
+	rule(hasExpired(leaseSet), nft.Drop()) // A later node may have the connection, and the sender is about to skip this one.
 	rule(nft.SetMark(w.options.Mark, w.options.tunnelMark()))
 	w.dispatch(rule, "admit", w.toVIP(), w.writeAdmitChain)
 	rule(goTo("refuse"))
@@ -125,9 +125,11 @@ func (w *ruleWriter) writePrerouting() {
 func (w *ruleWriter) writeAdmitChain(via hops) string {
 	name := chainName("admit", via)
 	rule := w.addChain(name)
-	if w.options.VRF == "" {
+	switch {
+	case via.absent:
+	case w.options.VRF == "":
 		rule(destinationIsLocal(), accept())
-	} else if !via.absent {
+	default:
 		rule(accept())
 		return name
 	}
@@ -393,13 +395,16 @@ func (w *ruleWriter) declare(chain *nftables.Chain) func(...clause) {
 	}
 }
 
+func gatewayName(gateway netip.Addr) string {
+	if bytes := gateway.AsSlice(); bytes != nil {
+		return fmt.Sprintf("%x", bytes[max(0, len(bytes)-6):])
+	}
+	return "none"
+}
+
 func chainName(kind string, via hops) string {
 	for _, gateway := range []netip.Addr{via.first, via.next} {
-		if bytes := gateway.AsSlice(); bytes != nil {
-			kind += fmt.Sprintf("-%x", bytes[max(0, len(bytes)-6):])
-		} else {
-			kind += "-none"
-		}
+		kind += "-" + gatewayName(gateway)
 	}
 	if via.virtual {
 		kind += "-ipvs"

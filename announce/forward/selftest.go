@@ -1,6 +1,7 @@
 package forward
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"math/rand/v2"
@@ -28,6 +29,9 @@ const (
 	// selfTestInterval is how often the test is repeated, to notice changes in iptables-legacy. A change in nftables
 	// starts a test at once.
 	selfTestInterval = 30 * time.Second
+	// reloadTime is how long a firewall may drop forwarded packets before their connections are reset. One that is reloaded
+	// in several steps does so for a moment, and TCP repeats those packets.
+	reloadTime = 3 * time.Second
 )
 
 func (f family) fromTestSource() clause {
@@ -55,29 +59,78 @@ func (w *ruleWriter) recordSourcePort(set string) clause {
 	return addToSet(clause{nft.LoadHeader(1, 0, 2)}, set)
 }
 
-// selfTest remembers the last result.
-type selfTest struct {
-	at         time.Time
-	generation string
+// findings are the result of a self-test.
+type findings struct {
 	blocked    []string // the devices to which the firewall drops forwarded packets
+	unsendable []string // the families of those packets
 	filtered   []string // the families whose packets from the tunnel fail a reverse-path filter
 }
 
-func (r *reconciler) updateSelfTest() {
+func (f findings) equal(other findings) bool {
+	return slices.Equal(f.blocked, other.blocked) && slices.Equal(f.unsendable, other.unsendable) && slices.Equal(f.filtered, other.filtered)
+}
+
+// selfTest remembers the last confirmed result.
+type selfTest struct {
+	findings
+	at           time.Time
+	generation   string
+	differsSince time.Time // when the tests began to find something else; zero if the last one agreed
+}
+
+// record takes the result of a test, and reports whether the confirmed result has changed. A fault is confirmed once it has
+// lasted for patience, and a repair at once.
+func (s *selfTest) record(found findings, now time.Time, patience time.Duration) (changed bool) {
+	s.at = now
+	changed = !found.equal(s.findings)
+	if changed && !found.equal(findings{}) {
+		s.differsSince = cmp.Or(s.differsSince, now)
+		if now.Sub(s.differsSince) < patience {
+			return false
+		}
+	}
+	s.findings = found
+	s.differsSince = time.Time{}
+	return changed
+}
+
+// updateSelfTest repeats the test if that is due, and reports whether the rules must change for its result.
+func (r *reconciler) updateSelfTest() (changed bool) {
 	s := &r.selfTest
 	installed := r.tables.installed
-	if installed.kernel.Generation() == s.generation && time.Since(s.at) < selfTestInterval {
-		return
+	if installed.kernel.Generation() == s.generation && time.Since(s.at) < selfTestInterval && s.differsSince.IsZero() {
+		return false
 	}
-	*s = selfTest{at: time.Now(), generation: installed.kernel.Generation()}
+	s.generation = installed.kernel.Generation()
+	var found findings
 	for _, f := range families() {
 		if r.filtersReversePath(f) {
-			s.filtered = append(s.filtered, f.title)
+			found.filtered = append(found.filtered, f.title)
 		}
-		for _, device := range f.blockedDevices(installed.plan) {
-			if !slices.Contains(s.blocked, device) {
-				s.blocked = append(s.blocked, device)
+		blocked := f.blockedDevices(installed.plan)
+		if blocked != nil {
+			found.unsendable = append(found.unsendable, f.title)
+		}
+		for _, device := range blocked {
+			if !slices.Contains(found.blocked, device) {
+				found.blocked = append(found.blocked, device)
 			}
+		}
+	}
+	if !r.mayForward { // No connection depends on the tunnel yet.
+		return s.record(found, time.Now(), 0)
+	}
+	return s.record(found, time.Now(), reloadTime)
+}
+
+// avoidFirewall changes a plan so that a connection whose packets the firewall would drop is reset instead.
+func (s *selfTest) avoidFirewall(p plan) {
+	for _, f := range families() {
+		if slices.Contains(s.unsendable, f.title) {
+			p.changeHops(f, (*hops).forwardNowhere)
+		}
+		if slices.Contains(s.filtered, f.title) {
+			p.changeHops(f, func(via *hops) { via.absent = true })
 		}
 	}
 }

@@ -154,12 +154,14 @@ func setUp(link netlink.Link) error {
 	return netlink.LinkSetUp(link)
 }
 
-// addNeighbourEntries adds the missing FDB and neighbour entries, and returns those no longer wanted.
+// addNeighbourEntries adds the missing FDB and neighbour entries, and returns those no longer wanted. If a
+// family lacks an entry, it changes the plan so that the family's packets are not forwarded.
 func addNeighbourEntries(p plan, existing map[string]netlink.Neigh) (stale []netlink.Neigh, err error) {
 	existing = maps.Clone(existing)
 	ipv6 := p.hasIPv6VIP()
 	if ipv6 && sysctl.Read("net/ipv6/conf/"+Device+"/disable_ipv6") == "1" {
 		ipv6 = false
+		p.changeHops(familyOf(netip.IPv6Loopback()), (*hops).forwardNowhere)
 		err = fmt.Errorf("IPv6 is disabled on the tunnel: set net.ipv6.conf.%s.disable_ipv6 to 0", Device)
 	}
 	for _, name := range slices.Sorted(maps.Keys(p.endpoints)) {
@@ -182,6 +184,9 @@ func addNeighbourEntries(p plan, existing map[string]netlink.Neigh) (stale []net
 			}
 			if setErr := netlink.NeighSet(&entry); setErr != nil {
 				err = fmt.Errorf("adding node %s to %s: %w", name, Device, setErr)
+				if gateway, ok := netip.AddrFromSlice(entry.IP); ok && entry.Family != unix.AF_BRIDGE { // The probes test the FDB.
+					p.changeHops(familyOf(gateway), (*hops).forwardNowhere)
+				}
 			}
 		}
 	}

@@ -47,10 +47,17 @@ func (d *Daemon) cleanUpForwarding(ctx context.Context) error {
 		return nil
 	}
 	if l.engine.NeedsForwarding() {
-		var vips []netip.Prefix
+		kept := map[netip.Prefix]bool{}
 		for _, vip := range l.forwarding.desired.VIPs {
-			vips = append(vips, vip.Prefix)
+			kept[vip.Prefix] = true
 		}
+		var vips []netip.Prefix
+		for _, service := range l.m.Services {
+			if service.Conf.VIP.Bind != "always" { // Such a VIP stays at every stop.
+				vips = append(vips, service.Conf.VIPs...)
+			}
+		}
+		vips = slices.DeleteFunc(vips, func(p netip.Prefix) bool { return !kept[p] })
 		// The deadline of the stop may have passed, and this takes only milliseconds.
 		if err := kernel.ExpireWithTunnel(context.WithoutCancel(ctx), l.m.Kernel, vips); err != nil {
 			d.log.Warn("VIPs may stay on this host until rhid starts again; rhid cleanup removes them", "error", err)
