@@ -206,8 +206,11 @@ func (n *network) startAgent(host string) {
 }
 
 func (n *network) startForwarding() *network {
-	for _, host := range hosts {
+	for _, host := range hosts { // With a chain, each host would wait for the probes of those that start later.
 		n.startAgent(host)
+		n.set(host, Desired{Peers: n.desired.Peers, VIPs: []VIP{{Prefix: n.desired.VIPs[0].Prefix}}, Remote: n.desired.Remote})
+	}
+	for _, host := range hosts {
 		n.set(host, n.desired)
 	}
 	n.waitForPeers()
