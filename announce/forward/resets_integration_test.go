@@ -11,7 +11,8 @@ import (
 func (n *network) wantResetAtOnce(conns []*connection) {
 	n.t.Helper()
 	n.Node("router").Must("nft", `table inet once { set seen { type inet_service; flags dynamic; }; chain forward {
-		type filter hook forward priority 0; iifname eth4 tcp sport @seen drop; iifname eth4 tcp flags & psh == psh add @seen { tcp sport }; }; }`)
+		type filter hook forward priority 0; iifname eth4 tcp sport @seen drop;
+		iifname eth4 tcp flags & psh == psh add @seen { tcp sport }; }; }`)
 	n.wantReset(conns)
 	n.shell("router", "nft delete table inet once")
 }
