@@ -34,7 +34,7 @@ func (s *Recorder) RecordProbes(v *view.Service, in Probes) {
 	loss := &s.loss
 	began := times.Max(v.Now.Add(-v.Node.Config().Cluster.LossTime), in.LossBegan)
 	probes := summarise(in)
-	if probes.lost && loss.logged == "" && probes.worst.Confirmed {
+	if probes.lost && loss.logged == "" && hasLasted(&probes.worst) {
 		loss.detail = describeLoss(&probes.worst)
 	}
 	if in.Returning && probes.lost && loss.logged == "" {
@@ -60,9 +60,9 @@ func (loss *probeLoss) nextEvent(probes *probeSummary, now, began time.Time) con
 	logged := loss.logged != ""
 	worst := &probes.worst
 	switch {
-	case !logged && worst.Confirmed:
+	case !logged && hasLasted(worst):
 		return control.Event{What: control.ProbesLost, LastGood: began, Detail: loss.detail}
-	case loss.logged == control.ProbesUnverified && worst.Confirmed && !worst.SoleObserver:
+	case loss.logged == control.ProbesUnverified && hasLasted(worst) && !worst.SoleObserver:
 		// Until now only this node's own probes were lost, while the VIP was reachable through its routers. That is no longer so.
 		return control.Event{What: control.ProbesLost, LastGood: now.Add(-timing.LossNoticed - timing.RecoveryNoticed), Detail: loss.detail}
 	case loss.logged == control.ProbesLost && worst.SoleObserver:
@@ -86,13 +86,16 @@ type probeSummary struct {
 func summarise(in Probes) (s probeSummary) {
 	for path := range in.Paths {
 		s.filtered = s.filtered || path.Filtered
-		if !path.Filtered && (path.Lost() || path.Suspect) && !s.worst.Confirmed {
+		if !path.Filtered && (path.Lost() || path.Suspect) && !hasLasted(&s.worst) {
 			s.lost = true
 			s.worst = path
 		}
 	}
 	return s
 }
+
+// hasLasted reports whether a loss is an outage. Behind a stalled router it is never confirmed, because it counts against no node.
+func hasLasted(path *cluster.Path) bool { return path.Confirmed || path.Unreachable }
 
 func describeLoss(path *cluster.Path) string {
 	if path.Port != 0 {
