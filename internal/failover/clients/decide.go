@@ -48,6 +48,8 @@ type Loss struct {
 	Ports []uint16
 	// Confirmed means that the loss has lasted for loss_time.
 	Confirmed bool
+	// IsEarly means that the loss counts as confirmed before loss_time, because a filter has dropped other probes for longer.
+	IsEarly bool
 	// RouteKeepsFailing means that this node's own probes are lost too, and that they have had several short losses recently.
 	RouteKeepsFailing bool
 	// Filter says which probes of this VIP a filter against probes was already known to drop before this loss.

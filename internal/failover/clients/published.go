@@ -42,11 +42,13 @@ func (p *Published) Update(clock *timing.Clock, w *Watch, losses []Loss) (news [
 }
 
 // publishable returns the worst results for the confirmed losses. Early in a watch it leaves out the ports at which nothing has happened,
-// because their clients have had no time to show anything.
+// because their clients have had no time to show anything. A full queue counts only after loss_time, because a burst of clients fills it
+// for a moment.
 func (w *Watch) publishable(clock *timing.Clock, losses []Loss) (all []cluster.ClientEvidence) {
 	for _, loss := range losses {
+		mayBeBurst := func(e cluster.ClientEvidence) bool { return loss.IsEarly && e.Verdict == cluster.ClientsOverloaded }
 		if loss.Confirmed {
-			all = append(all, w.evidence(loss, clock.Now)...)
+			all = append(all, slices.DeleteFunc(w.evidence(loss, clock.Now), mayBeBurst)...)
 		}
 	}
 	if len(all) > 0 && !w.hasWatchedLongEnough(clock) {

@@ -41,6 +41,7 @@ type Analyser struct {
 	servedInGapSince time.Time // since when clients connect although the LAN's routers seem to fail
 
 	sitePeerSuspectsSince time.Time // since when a peer in this site reports a loss
+	serversFailSince      time.Time // since when Own.ServersFail is true
 	disconnectedAt        time.Time // when Own.Disconnected was last true
 	reconnectedAt         time.Time // when Own.Disconnected became false again; zero while it is true, and if it never was
 
@@ -61,6 +62,7 @@ type Own struct {
 	FellSilent    bool      // Some of this node's terminals were busy, and have stopped sending.
 	Disconnected  bool      // This node has no BGP session and no OSPF neighbour.
 	SteppedDown   bool
+	ServersFail   bool // All servers behind this node's proxy fail their checks.
 
 	// AwaitsOwner means that another program has the VIP on another host, so the service probes go on even if no node announces.
 	AwaitsOwner bool
@@ -174,6 +176,7 @@ func (s *Analyser) Update(own *Own) Summary {
 		s.disconnectedAt = s.view.Now
 	}
 	s.view.TrackSince(&s.reconnectedAt, !own.Disconnected && !s.disconnectedAt.IsZero())
+	s.view.TrackSince(&s.serversFailSince, own.ServersFail)
 	j.judgePeerRoutes() // step 1
 
 	s.terminalsFellSilent = own.FellSilent
@@ -183,6 +186,7 @@ func (s *Analyser) Update(own *Own) Summary {
 
 	s.tried.Update()
 	for _, vip := range s.view.VIPs() {
+		j.rememberServers(vip)
 		j.judgeVIP(vip) // step 3
 	}
 	s.view.TrackSince(&s.UnreachableSince, s.countLosses()) // step 4

@@ -95,17 +95,19 @@ func (s *Analyser) earlierFailures() (failures []cluster.FailedPorts, onlyNewCon
 // ports. If some node has lost the whole VIP, the list is nil, which stands for all ports.
 func (s *Analyser) lossOf(vip netip.Prefix) (loss clients.Loss, lost bool) {
 	loss.VIP = vip
-	allPorts := false
+	var allPorts, hasLasted bool
 	for node, report := range s.allReports(vip) {
 		if !report.Suspect {
 			continue
 		}
 		lost = true
 		loss.PassedHere = loss.PassedHere || slices.Contains(s.lossVerdicts[vip].admitted, node)
-		loss.Confirmed = loss.Confirmed || report.Confirmed || report.Unreachable || report.Filtered
+		hasLasted = hasLasted || report.Confirmed || report.Unreachable
+		loss.Confirmed = loss.Confirmed || hasLasted || report.Filtered
 		loss.Ports = append(loss.Ports, report.LostPorts...)
 		allPorts = allPorts || len(report.LostPorts) == 0
 	}
+	loss.IsEarly = loss.Confirmed && !hasLasted
 	if !s.facts.UnheardLossSince.IsZero() {
 		lost = true
 		allPorts = true

@@ -43,7 +43,8 @@ func (j judge) keepsRecurring(vip netip.Prefix) bool {
 	// While gossip from the announcer is lost too, or this announcer's own link is down, lost probes do not count as evidence (the field
 	// `credible` is false). Such a loss is added up anyway, because it affects the clients.
 	isCutOff := j.announcesWithoutLink() || (j.view.HasUnheardCandidate() && !j.net.OwnProbesDropped(vip))
-	isLost := verdict.credible || (isCutOff && path.EverAnswered && path.RouteLost())
+	isCutOffBehindFilter := j.view.HasUnheardCandidate() && j.lacksPathProbes(vip) && !j.net.OwnLinkDown()
+	isLost := verdict.credible || (((isCutOff && path.EverAnswered) || isCutOffBehindFilter) && path.RouteLost())
 	gaps := &verdict.briefLosses
 	if path.IsLost() && !verdict.answeredSince.IsZero() {
 		verdict.followsClosely = j.view.Now.Sub(verdict.answeredSince) < timing.LinePause
@@ -88,13 +89,13 @@ func (j judge) recordBriefLosses(vip netip.Prefix, isLost bool) {
 
 // wasLineGap reports whether the latest loss of a VIP's probes has ended within a second, and has come with a silence of the whole other
 // site that answers them. The briefest losses end before that silence is known, so they all count if the route there is not new, and a
-// site peer of the announcer can judge them better.
+// site peer of the announcer can judge them better. Behind a filter against path probes, a silence of any such length may go unnoticed.
 func (s *Analyser) wasLineGap(vip netip.Prefix) bool {
 	path := s.path(vip)
 	if path == nil || path.IsLost() || s.view.Now.Sub(path.LostAt) > timing.LineGap || s.lossVerdicts[vip].followsClosely {
 		return false
 	}
-	return slices.ContainsFunc(path.LastReached, func(node string) bool {
+	return slices.ContainsFunc(s.lastServers(vip), func(node string) bool {
 		if !s.view.Node.IsRemote(node) {
 			return false
 		}
@@ -102,8 +103,8 @@ func (s *Analyser) wasLineGap(vip netip.Prefix) bool {
 		// The route of a node that is heard again after the previous gap only seems to be new.
 		recently := s.view.Now.Add(-s.stallTime())
 		isRouteNew := !s.facts.Peer(node).ExportedSince.Before(recently) && !line.WasSilentAfter(recently)
-		isTooBrief := s.view.Now.Sub(path.LostAt) < timing.LossConfirm && !isRouteNew
-		return (isTooBrief && s.hasSitePeer(node)) || line.WasSilentAfter(path.LostAt)
+		mayMissSilence := s.view.Now.Sub(path.LostAt) < timing.LossConfirm || s.lacksPathProbes(vip)
+		return (mayMissSilence && !isRouteNew && s.hasSitePeer(node)) || line.WasSilentAfter(path.LostAt)
 	})
 }
 

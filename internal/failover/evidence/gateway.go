@@ -71,8 +71,13 @@ func (j judge) judgeGateway(vip netip.Prefix) {
 func (s *Analyser) otherSiteConnectsHere(vip netip.Prefix) bool {
 	for peer := range s.view.Node.LivePeers {
 		theirs, _ := s.ReportOf(peer, vip)
-		arrivesHere := len(theirs.Nodes) > 0 && !slices.ContainsFunc(theirs.Nodes, s.view.Node.IsRemote)
+		servers := theirs.Nodes
 		isCurrent := s.net.ProbesOf(peer.Name).Answers
+		if len(servers) == 0 && s.lacksPathProbes(vip) {
+			servers = s.view.Exporters()
+			isCurrent = true // Only its heartbeat can tell.
+		}
+		arrivesHere := len(servers) > 0 && !slices.ContainsFunc(servers, s.view.Node.IsRemote)
 		if s.view.Node.IsRemote(peer.Name) && theirs.Service == cluster.ServiceVerified && arrivesHere && isCurrent {
 			return true
 		}

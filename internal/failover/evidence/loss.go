@@ -33,6 +33,9 @@ type lossVerdict struct {
 	unreachable  bool // The loss has lasted without an explanation, so nodes may act on it.
 	filtered     bool // The loss is lasting, and stronger evidence says that the VIP works.
 
+	stallsBehindFilter bool      // isLostWithAllBeyondRouter held at the last evaluation.
+	stallEndedAt       time.Time // when that ended
+
 	foreign foreignVerdict
 	gateway gatewayVerdict
 
@@ -54,6 +57,8 @@ type lossVerdict struct {
 	// admitted lists the peers whose service probes have connected to this node since this node began to announce. A peer is removed when it
 	// attributes a loss to a filter against probes.
 	admitted []string
+	// presumedServers lists the nodes that had a route when the service probes were last answered and the path probes were not.
+	presumedServers []string
 	// pathFilter is used only for the warning.
 	pathFilter status.PathFilter
 
@@ -94,6 +99,7 @@ func (j judge) judgeVIP(vip netip.Prefix) {
 	unexplained := verdict.credible && !j.own.Serving && !j.leadsToHealthyPeers(vip)
 	j.view.TrackSince(&verdict.unexplainedSince, unexplained)
 	verdict.silentRouter = verdict.credible && j.isBehindSilentRouter(vip)
+	j.trackStallBehindFilter(vip)
 
 	wait := j.timeToExplain(vip, routeKeepsFailing)
 	lasting := j.view.Elapsed(verdict.unexplainedSince, wait) && mayBeUnreachable && (linkKeepsFailing || !j.sitePeerReaches(vip))

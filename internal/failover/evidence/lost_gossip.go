@@ -76,6 +76,29 @@ func (s *Analyser) isAskingItsClients(peer *cluster.NodeView, vip netip.Prefix) 
 	return s.SaysAble(peer.Name) && s.view.Within(s.path(vip).LostAt, s.lossTime()+timing.ClientVerdict)
 }
 
+// mayAwaitItsGateway decides how long a standby waits for a site that has gone silent as a whole, behind a filter against path probes.
+//
+// Gossip may leave a site through the hosts' gateway. While that gateway fails over, the announcer's routed answers would say that it still
+// runs, but the filter drops them. So with BGP the loss is confirmed only after twice loss_time (4 s), which is the wait for a gateway.
+// A standby does not wait if the routers report that the route has gone, or if the announcer's router has stopped answering too.
+//
+// Without this rule, the standby would announce after loss_time, and reset connections that would have survived the gateway's failover.
+//
+// Scripts: gateway-fails-over-behind-access-list, standby-router-stalls-behind-access-list.
+func (s *Analyser) mayAwaitItsGateway(peer *cluster.NodeView, vip netip.Prefix) bool {
+	probes := s.net.ProbesOf(peer.Name)
+	isSiteSilent := !s.net.Lines[peer.Site].SilentSince.IsZero() && !s.countsAsSitePeer(peer.Name)
+	isRouterLost := probes.RouterSeen && probes.RouterLost
+	if !isSiteSilent || isRouterLost || !s.usesBGP() || !s.lacksPathProbes(vip) {
+		return false
+	}
+	lostAt := s.path(vip).LostAt
+	uplinkWasLost := !probes.UplinkLostAt.IsZero() && lostAt.Sub(probes.UplinkLostAt) > s.lossTime()
+	// If the filter guards only the VIPs, the routed answers still tell a gateway's failure from that of the site.
+	mayRun := !probes.UplinkSeen || uplinkWasLost || s.SaysAble(peer.Name)
+	return mayRun && s.view.Within(lostAt, s.stallTime()-timing.LossNoticed)
+}
+
 // willYield decides whether a displaced peer is told to give way when it is heard again.
 //
 // The peer is told to give way, unless it reports in its routed answers that it can serve.

@@ -188,7 +188,7 @@ func (s *Analyser) lossConfirmedAt(peer *cluster.NodeView) bool {
 		return false
 	}
 	return slices.ContainsFunc(s.view.VIPs(), func(vip netip.Prefix) bool {
-		if s.isAskingItsClients(peer, vip) {
+		if s.isAskingItsClients(peer, vip) || s.mayAwaitItsGateway(peer, vip) || s.hasJustStalledBehindFilter(vip) {
 			return false
 		}
 		path := s.path(vip)

@@ -156,6 +156,7 @@ func (s *Judge) OwnRoute() *evidence.Own {
 		FellSilent:    s.clients.watch.FellSilent(),
 		Disconnected:  s.export.Disconnected(),
 		SteppedDown:   s.search.SteppedDown(),
+		ServersFail:   s.health.ServersFailing() || s.health.AllServersSilent(),
 		AwaitsOwner:   s.otherProgram.OwnerIsElsewhere(),
 	}
 }

@@ -290,6 +290,10 @@ func (p *Prober) appendProbes(batch []datagram, t *target, now time.Time) []data
 	for path := range t.probedPaths {
 		changed = path.judge(limits) || changed
 		path.recordProbe(now)
+		if t.repeatsServiceProbe() {
+			batch = p.appendRepeatedRequest(batch, t, path)
+			continue
+		}
 		if t.isRouter() || path.probes != 0 {
 			batch = p.appendRequest(batch, t, path)
 			continue

@@ -30,6 +30,8 @@ type node struct {
 	fallback []Gateway
 	drops    func(Gateway) bool // path probes
 
+	dropsService func(Gateway) bool
+
 	services []ServicePacket // that it has sent
 	server   func(ServicePacket) (PacketKind, bool)
 	onReset  func(ServicePacket)
@@ -65,7 +67,10 @@ func (n *node) SendVia(g Gateway, to netip.Addr, payload []byte) error {
 	return nil
 }
 
-func (n *node) SendService(_ Gateway, packet ServicePacket) error {
+func (n *node) SendService(g Gateway, packet ServicePacket) error {
+	if n.dropsService != nil && n.dropsService(g) {
+		return nil
+	}
 	n.services = append(n.services, packet)
 	if n.onReset != nil && packet.Kind == Abort {
 		n.onReset(packet)

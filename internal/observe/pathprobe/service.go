@@ -113,7 +113,7 @@ func (p *Prober) recordServiceReply(sent probe, packet ServicePacket, isAwaited 
 	flowChanged := sent.path.recordReply(packet, node)
 	if sent.isFresh {
 		node = p.recordFreshReply(t, sent.path, node)
-	} else if isAwaited && node != "" && sent.path.flows != nil {
+	} else if isAwaited && node != "" && sent.path.flows != nil && t.Kind == ToVIP {
 		p.recordReusedAnswer(t, sent.path)
 	}
 	if isAwaited && packet.Kind == Refuse {

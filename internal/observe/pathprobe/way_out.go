@@ -4,16 +4,23 @@ import (
 	"net/netip"
 	"slices"
 	"time"
+
+	"rhid/internal/sys/probemark"
 )
 
 // Probes leave through the BGP neighbours, but the answers to clients leave through the host's gateway, such as a VRRP address.
 // That gateway can fail while the other router still brings clients in. This file tests it by comparison: it repeats a path probe
 // that is being answered, and sends it through the gateway. If that copy goes unanswered, it sends the probe both ways at once.
+// Where an access list drops the path probes, it repeats a service probe instead.
+
+// firstWayOutPort is the first source port of the repeated service probes. It follows the reused ports of every router.
+const firstWayOutPort = probemark.FirstPort + (maxGateways+maxFallbackGateways)*flowsPerPath
 
 // wayOut is the state of a GatewayToSite or GatewayToVIP target. Its paths through the gateway have Gateway.Fallback set.
 type wayOut struct {
 	group    *egressGroup
 	original *target // the target whose probe is repeated; nil if none is being answered
+	port     uint16  // the port of the service probe that is repeated; 0 for a path probe
 	misses   int     // how many probes in a row were answered only through the routers
 }
 
@@ -87,7 +94,7 @@ func (p *Prober) isWayOutDue(t *target, now time.Time) bool {
 // prepareWayOut runs before each probe of a test. It chooses the probe to repeat, and counts the last one if only the gateway has lost it.
 func (p *Prober) prepareWayOut(t *target) (hasOriginal bool) {
 	w := t.wayOut
-	if w.original == nil || !p.mayRepeat(t, w.original) {
+	if w.original == nil || w.port != 0 || !p.mayRepeat(t, w.original) {
 		p.chooseOriginal(t)
 	}
 	if w.original != nil {
@@ -121,12 +128,54 @@ func (p *Prober) chooseOriginal(t *target) {
 	if t.Kind == GatewayToVIP {
 		candidates = p.schedule.vips.targets
 	}
-	t.wayOut.original = nil
+	w := t.wayOut
+	w.port = 0
 	if i := slices.IndexFunc(candidates, func(c *target) bool { return p.mayRepeat(t, c) }); i >= 0 {
-		t.wayOut.original = candidates[i]
-	} else {
-		forget(t.paths)
+		w.original = candidates[i]
+		return
 	}
+	if w.original != nil {
+		candidates = slices.Concat([]*target{w.original}, candidates) // The same VIP is kept for as long as it answers.
+	}
+	for _, c := range candidates {
+		if port := c.answeredPort(p.opts.Self); port != 0 && c.group == w.group {
+			w.original = c
+			w.port = port
+			return
+		}
+	}
+	w.original = nil
+	forget(t.paths)
+}
+
+// answeredPort returns a port of a VIP whose service probes arrive at a host although the path probes are lost, or 0.
+func (t *target) answeredPort(self string) uint16 {
+	if !t.result.Confirmed {
+		return 0
+	}
+	for _, p := range t.service {
+		if p.probes != Echo && (p.node == anyServer || p.node == self) {
+			return p.probes.First(t.ports)
+		}
+	}
+	return 0
+}
+
+// repeatsServiceProbe reports whether the target is a test of the gateway that sends service probes.
+func (t *target) repeatsServiceProbe() bool { return t.wayOut != nil && t.wayOut.port != 0 }
+
+// appendRepeatedRequest adds the service probe of a test. The gateways have one set of source ports, and the routers have another.
+func (p *Prober) appendRepeatedRequest(batch []datagram, t *target, path *path) []datagram {
+	if path.flows == nil {
+		path.flows = &flowSet{firstPort: firstWayOutPort}
+		if !path.gateway.Fallback {
+			path.flows.firstPort += flowsPerPath
+		}
+	}
+	request := ServicePacket{Server: t.address, Port: t.wayOut.port}
+	batch = p.prepareReusedFlow(batch, t, path, &request)
+	p.inFlight[0][request.key()] = probe{target: t, path: path, sequence: path.sent}
+	return append(batch, datagram{gateway: path.gateway, to: t.address, service: request})
 }
 
 // mayRepeat reports whether a test can compare the gateway with the routers by the probe of another target.

@@ -92,16 +92,21 @@ func ordinaryCases() (cases []*matrixCase) {
 	return cases
 }
 
-// ordinaryAccessListCases repeats the ordinary day behind routers that have always dropped the path probes, or every probe.
-// Unlike the family ordinary, it may have known failures.
+// ordinaryAccessListCases repeats the ordinary day behind routers that have always dropped some probes, or all but the service probes.
 func ordinaryAccessListCases() (cases []*matrixCase) {
-	for _, list := range []Firewall{AtRouters, OnlyServicePorts} {
+	for _, list := range []struct {
+		firewall   Firewall
+		management bool // Gossip has its own network.
+	}{{AtRouters, false}, {OnlyServicePorts, false}, {OnlyServicePorts, true}, {AtVIPs, false}} {
 		for _, c := range ordinaryCases() {
 			isRouterEvent := c.faults[0].strikes("a~3s", "b~3s")
 			c.sampled = (isRouterEvent && strings.HasPrefix(c.world, "reference/") && strings.HasSuffix(c.world, "/busy")) || c.seed%30 == 0
-			c.world += "/access-list-" + string(list)
-			c.setup.Firewall = list
-			c.setup.InBandGossip = true
+			c.world += "/access-list-" + string(list.firewall)
+			if list.management {
+				c.world += ",management-gossip"
+			}
+			c.setup.Firewall = list.firewall
+			c.setup.InBandGossip = !list.management
 			cases = append(cases, c)
 		}
 	}
