@@ -60,6 +60,23 @@ func TestAccessListHidesNoBlackHole(t *testing.T) {
 	}
 }
 
+// Behind an access list, the nodes test their gateway with service probes. Its failover then moves nothing, as without the list.
+func TestGatewayFailsOverBehindAccessList(t *testing.T) {
+	for name, management := range map[string]bool{"gossip on the management link": true, "gossip on the uplink": false} {
+		t.Run(name, func(t *testing.T) {
+			n := start(t, banklab.Deployment{Protocol: banklab.BGP, ManagementGossip: management})
+			onRouters(n, banklab.SiteRouters(), admitsOnlyServicePorts)
+			n.WaitFor("the warning on every node", 30*time.Second, func() bool { return len(nodesThatWarn(n)) == len(banklab.Nodes()) })
+			expectWarning(t, n)
+
+			branches := watchBranches(n)
+			n.PowerOff(gateway)
+			time.Sleep(aftermath)
+			branches.expect(t, n, "a gateway without power", 5*time.Second, "lb-bj-1")
+		})
+	}
+}
+
 func onRouters(n *banklab.Network, routers []string, rules string) {
 	for _, router := range routers {
 		n.Node(router).Must("nft", rules)
