@@ -262,7 +262,7 @@ func (b *failoverBench) moveConnections(t *testing.T) int {
 	t.Helper()
 	b.awaitPrimary()
 	terminals := b.Node("client").StartTerminals(serviceAddress, lab.TerminalOptions{Held: heldConnections, Timeout: 5 * time.Second})
-	b.drain()
+	b.drain(t)
 	client := b.Node("client").Probe(serviceAddress, probeInterval)
 	defer client.Stop()
 	b.awaitAnswer(client, "standby")

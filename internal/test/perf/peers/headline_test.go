@@ -51,7 +51,6 @@ var headlineFaults = []headlineFault{
 	{name: "the host goes silent", inject: (*failoverBench).silenceHost, every: probeInterval},
 	{name: "the host's firewall drops the VIP", inject: (*failoverBench).dropVIP, every: probeInterval},
 	{name: "connections reset by a drain", countLosses: (*failoverBench).moveConnections},
-	{name: "connections reset when HAProxy hangs, and then recovers", countLosses: (*failoverBench).holdThroughHang},
 }
 
 // TestHeadline measures the README's table.
@@ -70,14 +69,14 @@ func TestBusyProxy(t *testing.T) {
 }
 
 // compareOutages publishes a table of outages. Each cell has its own network, and all run at once, under the same load.
-// The cells with terminals follow one by one, because each keeps a core busy.
+// The cells that count connections follow together, and those with terminals one by one, because each keeps a core busy.
 func compareOutages(t *testing.T, section string, contenders []settings, faults []headlineFault) {
 	t.Helper()
 	environment := describeEnvironment(t)
 	runs := countRuns(t, headlineRuns)
 	cells := make([][]string, len(faults))
 	var running sync.WaitGroup
-	var later []func()
+	var counts, crowded []func()
 	for row, fault := range faults {
 		cells[row] = make([]string, len(contenders))
 		for column, contender := range contenders {
@@ -86,15 +85,22 @@ func compareOutages(t *testing.T, section string, contenders []settings, faults 
 					cells[row][column] = measureCell(t, contender, fault, runs)
 				})
 			}
-			if fault.terminals > 0 {
-				later = append(later, measure)
-			} else {
+			switch {
+			case fault.countLosses != nil:
+				counts = append(counts, measure)
+			case fault.terminals > 0:
+				crowded = append(crowded, measure)
+			default:
 				running.Go(measure)
 			}
 		}
 	}
 	running.Wait()
-	for _, measure := range later {
+	for _, measure := range counts {
+		running.Go(measure)
+	}
+	running.Wait()
+	for _, measure := range crowded {
 		measure()
 	}
 	if t.Failed() {

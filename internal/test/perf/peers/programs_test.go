@@ -4,6 +4,7 @@ package peers
 
 import (
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -13,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"rhid/internal/test/lab"
+	"rhid/internal/test/testfile"
 )
 
 // The programs, named as their commands and configuration templates are.
@@ -43,6 +45,7 @@ type settings struct {
 	FromInit          bool          // rhid runs the file of `rhid init` instead of the template
 	HAProxy           bool          // The service is HAProxy, whose exit both programs notice as an event.
 	ProxyFile         string        // HAProxy's file on this host, by which keepalived finds its process
+	DrainFile         string        // replaces the node's /run/drained for a keepalived that runs outside the node
 	ResetsConnections bool          // rhid's service has keep_connections: false
 	ServiceProbes     bool          // rhid's service has `ports`, as `rhid init` writes it
 	LossTime          time.Duration // rhid's; 0 for its default
@@ -113,9 +116,12 @@ func (d *deployment) start(t *testing.T) {
 			node.Must("chmod", "600", "/etc/rhid/gossip.keys")
 		}
 	}
+	standby := d.settings
+	if d.HAProxy && d.Program == keepalived {
+		d.DrainFile = filepath.Join(t.TempDir(), "drained")
+	}
 	d.daemon = startProgram(t, d.primary, d.settings)
 	if d.Pair {
-		standby := d.settings
 		standby.Standby = true
 		startProgram(t, d.Node("standby"), standby)
 	}
@@ -160,10 +166,14 @@ func (d *deployment) primaryActive() bool {
 }
 
 // drain moves the VIP to the standby as an operator would. The service keeps running.
-func (d *deployment) drain() {
-	if d.Program == rhid {
+func (d *deployment) drain(t *testing.T) {
+	t.Helper()
+	switch {
+	case d.Program == rhid:
 		d.primary.Rhid("drain", "node:primary", "--wait", "50s")
-	} else {
+	case d.DrainFile != "":
+		testfile.Write(t, d.DrainFile, "1\n", 0o600)
+	default:
 		d.primary.WriteFile("/run/drained", "1\n")
 	}
 }

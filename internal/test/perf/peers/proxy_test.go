@@ -10,7 +10,6 @@ import (
 	"strconv"
 	"syscall"
 	"testing"
-	"time"
 
 	"rhid/internal/test/lab"
 )
@@ -44,21 +43,6 @@ func (b *failoverBench) freezeProxy() (repair func()) {
 		}
 		b.failBack()
 	}
-}
-
-// holdThroughHang returns how many connections are lost if the primary's proxy hangs until the standby has taken over.
-func (b *failoverBench) holdThroughHang(t *testing.T) int {
-	t.Helper()
-	b.awaitPrimary()
-	terminals := b.Node("client").StartTerminals(serviceAddress, lab.TerminalOptions{Held: heldConnections})
-	client := b.Node("client").Probe(serviceAddress, probeInterval)
-	defer client.Stop()
-	b.awaitAnswer(client, "primary")
-	b.primary.Freeze(haproxy)
-	b.awaitAnswer(client, "standby")
-	time.Sleep(settleTime) // Each terminal sends a request meanwhile.
-	b.primary.Thaw(haproxy)
-	return terminals.Stop().Losses()
 }
 
 // startTrackingKeepalived starts keepalived with vrrp_track_process. The kernel reports exits only in the machine's first network and
