@@ -17,13 +17,17 @@ import (
 	"rhid/services"
 )
 
-// printConnections shows the connection counts of the services that keep their connections.
+// printConnections shows the connection counts of the services that keep their connections. Unless the file asks for that, the overview
+// shows only those that remain on a previous node.
 func printConnections(p page, all []control.Service, list bool) {
 	var rows [][]string
 	retained := 0
 	atLeast := ""
 	for i := range all {
 		for _, c := range all[i].Connections {
+			if !list && !c.Retained && !all[i].KeepConnections {
+				continue
+			}
 			state := "active"
 			if c.Retained {
 				state = "retained"

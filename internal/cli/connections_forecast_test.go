@@ -45,3 +45,16 @@ func TestStatusNamesTheFailbackThatWaits(t *testing.T) {
 		t.Errorf("status says %q", got)
 	}
 }
+
+func TestOverviewShowsOnlyRetainedConnectionsByDefault(t *testing.T) {
+	all := []control.Service{{Name: "atm", Connections: []control.Connections{{Node: "a1", Count: 20, Retained: true}, {Node: "a2", Count: 3}}}}
+	for _, isListed := range []bool{false, true} {
+		var said strings.Builder
+		cmd := new(cobra.Command)
+		cmd.SetOut(&said)
+		printConnections(newPage(cmd), all, isListed)
+		if !strings.Contains(said.String(), "retained") || strings.Contains(said.String(), "active") != isListed {
+			t.Errorf("with the whole list %t:\n%s", isListed, said.String())
+		}
+	}
+}
