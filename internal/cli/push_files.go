@@ -40,10 +40,10 @@ can no longer reach does that by itself. It reloads a program only where that do
 not run with its file already. Run as root on a node, it also keeps copies of the
 files in the same directory of every node.
 
-Without FILE, it updates the nodes of the running cluster, and gives Prometheus
-their list. The file monitor-host has the name of Prometheus's host, which is
-"monitor" by default. The nodes' names are written to the file nodes. On a machine
-that is not a node, it asks one of those for the configuration.
+Without FILE, it updates the nodes of the running cluster. If the file monitor-host
+names a host, it also gives the Prometheus there their list. The nodes' names are
+written to the file nodes. On a machine that is not a node, it asks one of those
+for the configuration.
 
 The exit status is 1 if a host was not updated, and 2 if the files were refused
 and nothing was changed.`,

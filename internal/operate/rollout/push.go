@@ -86,9 +86,9 @@ func (p *Push) Run(ctx context.Context) error {
 	if err := p.updateDirectory(); err != nil {
 		return fmt.Errorf("the nodes have the files, but %s was not updated: %w", p.Directory, err)
 	}
-	if p.UpdatesMonitor {
+	if p.UpdatesMonitor && p.monitor != "" {
 		if err := p.updateMonitor(ctx); err != nil {
-			p.miss(p.monitor, err.Error())
+			p.miss(p.monitor, err.Error()+"; the file monitor-host names this host, so remove that file if you have no Prometheus")
 		}
 	}
 	return nil

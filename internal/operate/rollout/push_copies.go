@@ -38,6 +38,12 @@ func (c *workingCopies) update(revision Revision) error {
 			errs = append(errs, os.Rename(path, path+".old"))
 		}
 	}
+	monitor := filepath.Join(c.Directory, monitorName)
+	if _, isKept := fileSet(c.Lists).content(monitorName); !isKept { // The next push from here would bring it back.
+		if err := os.Rename(monitor, monitor+".old"); !errors.Is(err, os.ErrNotExist) {
+			errs = append(errs, err)
+		}
+	}
 	for _, f := range c.Files {
 		errs = append(errs, c.files.writeOwn(filepath.Join(c.Directory, f.Path), f.Content, c.Modes.of(f.Path, privateMode)))
 	}

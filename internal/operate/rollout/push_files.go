@@ -214,17 +214,17 @@ func NodesOfLastPush(dir string) []string {
 	return strings.Fields(string(text))
 }
 
-// readMonitor returns the name by which ssh reaches Prometheus's host.
+// readMonitor returns the name by which ssh reaches Prometheus's host, or "" if the operator has named none.
 func readMonitor(dir string) (string, error) {
 	text, err := textfile.Read(filepath.Join(dir, monitorName))
 	if errors.Is(err, fs.ErrNotExist) {
-		return "monitor", nil
+		return "", nil
 	} else if err != nil {
 		return "", err
 	}
 	words := strings.Fields(string(text))
 	if len(words) != 1 || strings.HasPrefix(words[0], "-") {
-		return "", errors.New("monitor-host must have one word, the name by which ssh reaches Prometheus's host")
+		return "", errors.New("monitor-host must have one word, the name by which ssh reaches Prometheus's host; without Prometheus, remove it")
 	}
 	return words[0], nil
 }

@@ -216,7 +216,11 @@ func (p *Push) lists() []file {
 	for i := range p.cfg.Nodes {
 		names = fmt.Appendln(names, p.cfg.Nodes[i].Name)
 	}
-	return []file{{Path: nodeListName, Content: names}, {Path: monitorName, Content: []byte(p.monitor + "\n")}}
+	lists := []file{{Path: nodeListName, Content: names}}
+	if p.monitor != "" {
+		lists = append(lists, file{Path: monitorName, Content: []byte(p.monitor + "\n")})
+	}
+	return lists
 }
 
 // Difference lists the lines that the push changes, or returns "".

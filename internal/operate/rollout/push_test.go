@@ -143,3 +143,26 @@ func TestPushLosesNoChange(t *testing.T) {
 		})
 	}
 }
+
+func TestPushKnowsOnlyTheMonitorThatIsNamed(t *testing.T) {
+	p := Push{Directory: t.TempDir(), Revision: 1, cfg: &config.Config{}}
+	must(t, p.readDirectory())
+	if _, isWritten := fileSet(p.lists()).content(monitorName); isWritten || p.monitor != "" {
+		t.Errorf("without the file, the monitor is %q and the lists are %v", p.monitor, p.lists())
+	}
+
+	// Another node's copy of the directory loses the file too.
+	other := t.TempDir()
+	write(t, filepath.Join(other, monitorName), "monitor\n")
+	copies := workingCopies{pushChange: &pushChange{Directory: other, Lists: p.lists()}}
+	must(t, copies.update(Revision{Number: 1}))
+	if name, err := readMonitor(other); name != "" || err != nil {
+		t.Errorf("the copy still names %q (%v)", name, err)
+	}
+
+	write(t, filepath.Join(p.Directory, monitorName), "prometheus\n")
+	must(t, p.readDirectory())
+	if content, _ := fileSet(p.lists()).content(monitorName); string(content) != "prometheus\n" {
+		t.Errorf("the nodes would get %q", content)
+	}
+}

@@ -85,7 +85,7 @@ func TestPushFilesReloadsOnlyWhatDiffers(t *testing.T) {
 
 	p.lb1.Run("cd /root; mv haproxy.cfg haproxy-$(rhid config nodes rhid.yaml | cut -f 2 | uniq).cfg")
 	wantReloads("a new name", "", "")
-	p.lb2.Run("cd /root; test ! -e haproxy.cfg && cmp haproxy-*.cfg /etc/haproxy/haproxy.cfg && ls nodes nftables.conf monitor-host")
+	p.lb2.Run("cd /root; test ! -e haproxy.cfg && cmp haproxy-*.cfg /etc/haproxy/haproxy.cfg && ls nodes nftables.conf")
 }
 
 // wantFailure runs a command on lb-1, whose error must have all the texts.
