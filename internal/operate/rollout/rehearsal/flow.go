@@ -8,6 +8,7 @@ package rehearsal
 import (
 	"encoding/binary"
 	"fmt"
+	"net"
 	"net/netip"
 
 	"golang.org/x/sys/unix"
@@ -37,6 +38,8 @@ type Flow struct {
 	From, To         netip.Addr
 	FromPort, ToPort uint16 // FromPort is 0 if the sender takes any free port.
 
+	User UserID // who sends the host's packets
+
 	IsInbound  bool
 	NeedsReply bool
 }
@@ -46,7 +49,11 @@ func (f Flow) String() string {
 	if f.ToPort != 0 {
 		what += fmt.Sprintf(" port %d", f.ToPort)
 	}
-	return fmt.Sprintf("%s from %s to %s on %s, which %s needs", what, f.From, f.To, f.Link, f.Purpose)
+	text := fmt.Sprintf("%s from %s to %s on %s, which %s needs", what, f.From, f.To, f.Link, f.Purpose)
+	if !f.IsInbound {
+		text += fmt.Sprintf(" and %s sends", f.User)
+	}
+	return text
 }
 
 // reversed returns the same kind of flow, begun by the other side.
@@ -105,6 +112,19 @@ func (p packet) encode() []byte {
 		header.HopLimit = 1
 	}
 	return header.Packet(payload)
+}
+
+// frameAddress returns the MAC address to which a packet is sent, given that of the receiving interface.
+func (p packet) frameAddress(receiver net.HardwareAddr) net.HardwareAddr {
+	to := p.To.AsSlice()
+	switch {
+	case !p.To.IsMulticast():
+		return receiver
+	case p.To.Is6():
+		return append(net.HardwareAddr{0x33, 0x33}, to[12:]...) // RFC 2464, 7
+	default:
+		return net.HardwareAddr{0x01, 0x00, 0x5e, to[1] & 0x7f, to[2], to[3]} // RFC 1112, 6.4
+	}
 }
 
 // transport returns what follows the IP header. Connection tracking takes a packet with a wrong checksum for invalid.

@@ -63,7 +63,8 @@ func (n *Node) Needs(ctx context.Context, peerUplinks []netip.Addr) ([]Flow, err
 	if err != nil {
 		return nil, fmt.Errorf("listing the daemon's connections: %w", err)
 	}
-	all := slices.Concat(n.peerFlows(), n.dnsFlows(), n.routingFlows(sessions), listeners)
+	nameServer := userNamed("rhid-dns", n.daemonUser())
+	all := slices.Concat(n.peerFlows(), sentBy(nameServer, n.dnsFlows()...), n.routingFlows(sessions), listeners)
 	for _, own := range uplinksOf(sessions) {
 		for _, remote := range peerUplinks {
 			if p, found := n.findPath(own, remote); found {
@@ -83,7 +84,7 @@ func (n *Node) Needs(ctx context.Context, peerUplinks []netip.Addr) ([]Flow, err
 func (p path) inbound(purpose string, protocol Protocol, port int) Flow {
 	return Flow{
 		Purpose: purpose, Protocol: protocol, Link: p.link, From: p.remote, To: p.local, ToPort: uint16(port), IsInbound: true,
-		NeedsReply: protocol == TCP || protocol == Echo,
+		NeedsReply: protocol == TCP || protocol == Echo, User: p.user,
 	}
 }
 
@@ -114,11 +115,12 @@ func (n *Node) peerFlows() (all []Flow) {
 			all = append(all, p.betweenPorts("a path probe", cluster.ProbePort)...)
 		}
 		if n.Config.AsksToKeepConnections() { // By default the tunnel is optional, and doctor reports a closed port.
-			all = append(all, bothWays(p.inbound("the tunnel of kept connections", UDP, n.Config.Tunnel().Port))...)
+			all = append(all, sentBy(kernel, bothWays(p.inbound("the tunnel of kept connections", UDP, n.Config.Tunnel().Port))...)...)
 		}
 	}
 	localhost := netip.AddrFrom4([4]byte{127, 0, 0, 1})
-	return append(all, path{link: loopback, local: localhost, remote: localhost}.inbound("a health check on this host", TCP, firstFreePort))
+	local := path{link: loopback, local: localhost, remote: localhost, user: n.daemonUser()}
+	return append(all, local.inbound("a health check on this host", TCP, firstFreePort))
 }
 
 // dnsFlows returns the queries to the node's name server. The other nodes stand for the resolvers, which rhid does not know.
@@ -156,11 +158,23 @@ func (n *Node) routingFlows(sessions []session) (all []Flow) {
 			all = append(all, bothWays(s.inbound("BFD", UDP, int(s.bfdPort)))...)
 		}
 		if s.isDirect && s.local.Is6() {
-			all = append(all, bothWays(s.inbound("IPv6", Discovery, 0))...)
+			all = append(all, s.discoveryFlows()...)
 		}
 		if n.Config.Cluster.PathProbes && n.self().Address.IsValid() {
-			all = append(all, s.inbound("the test of a router", Echo, 0).reversed())
+			all = append(all, sentBy(n.daemonUser(), s.inbound("the test of a router", Echo, 0).reversed())...)
 		}
+	}
+	return all
+}
+
+// discoveryFlows returns the neighbour solicitations. The first one goes to the target's group (RFC 4291, 2.7.1), and later ones do not.
+func (p path) discoveryFlows() []Flow {
+	all := sentBy(kernel, bothWays(p.inbound("IPv6", Discovery, 0))...)
+	for _, f := range slices.Clone(all) {
+		group := netip.MustParseAddr("ff02::1:ff00:0").As16()
+		copy(group[13:], f.To.AsSlice()[13:])
+		f.To = netip.AddrFrom16(group)
+		all = append(all, f)
 	}
 	return all
 }
@@ -206,7 +220,7 @@ func (n *Node) vipFlows(service *config.Service, vip netip.Addr, p path) []Flow 
 	p.local = vip
 	pathProbe := p.inbound("a path probe", UDP, n.Config.Cluster.ProbePort)
 	pathProbe.FromPort = pathProbe.ToPort
-	all := []Flow{pathProbe, p.inbound(pathProbe.Purpose, Echo, 0)}
+	all := append(sentBy(kernel, p.inbound(pathProbe.Purpose, Echo, 0)), pathProbe)
 	_, err := net.InterfaceByName(owned.TunnelDevice)
 	isForwarded := service.AsksToKeepConnections() && err == nil
 	for _, port := range service.Ports {

@@ -1,7 +1,9 @@
 package rehearsal
 
 import (
+	"maps"
 	"net/netip"
+	"os"
 	"slices"
 	"testing"
 
@@ -45,5 +47,28 @@ func TestTunnelIsNeededOnlyIfTheFileAsks(t *testing.T) {
 		if got := slices.ContainsFunc(node.peerFlows(), func(f Flow) bool { return f.ToPort == 4151 }); got != want {
 			t.Errorf("the tunnel's port is needed: %v, want %v", got, want)
 		}
+	}
+}
+
+func TestEachFlowHasItsOwnUser(t *testing.T) {
+	const frr UserID = 4242
+	daemon := UserID(os.Geteuid()) // It owns the directory that stands for the control socket.
+	node := Node{Name: "a1", Config: &config.Config{
+		Control: config.Control{Socket: t.TempDir()}, Cluster: config.Cluster{PathProbes: true},
+		Nodes: []config.Node{
+			{Name: "a1", Address: netip.MustParseAddr("127.0.0.1")}, {Name: "a2", Address: netip.MustParseAddr("127.0.0.2")},
+		},
+	}}
+	link := path{local: netip.MustParseAddr("fe80::11"), remote: netip.MustParseAddr("fe80::2"), isDirect: true, user: frr}
+	want := map[string]UserID{
+		"gossip": daemon, "a path probe": daemon, "a health check on this host": daemon, "the test of a router": daemon,
+		"OSPF": frr, "BFD": frr, "IPv6": kernel,
+	}
+	got := map[string]UserID{}
+	for _, f := range slices.Concat(node.peerFlows(), node.routingFlows([]session{{path: link, isOSPF: true, bfdPort: bfdPort}})) {
+		got[f.Purpose] = f.User
+	}
+	if !maps.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
 	}
 }

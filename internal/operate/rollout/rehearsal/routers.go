@@ -30,6 +30,7 @@ type path struct {
 	link          string
 	local, remote netip.Addr
 	isDirect      bool
+	user          UserID // of the host's program that uses it
 }
 
 // session is a BGP session or an OSPF adjacency.
@@ -41,6 +42,7 @@ type session struct {
 }
 
 // findPath asks the host's routes. It chooses the local address unless that is valid, and reports whether there is a route.
+// The path's user is that of rhid's daemon.
 func (n *Node) findPath(local, remote netip.Addr) (path, bool) {
 	options := &netlink.RouteGetOptions{VrfName: n.vrfOf(local), Oif: remote.Zone()}
 	if remote.Zone() != "" {
@@ -57,7 +59,7 @@ func (n *Node) findPath(local, remote netip.Addr) (path, bool) {
 	if !local.IsValid() {
 		local, _ = netip.AddrFromSlice(routes[0].Src)
 	}
-	p := path{link: link.Name, local: local.Unmap(), remote: remote.WithZone(""), isDirect: routes[0].Gw == nil}
+	p := path{link: link.Name, local: local.Unmap(), remote: remote.WithZone(""), isDirect: routes[0].Gw == nil, user: n.daemonUser()}
 	return p, p.local.IsValid() && p.local.Is6() == remote.Is6()
 }
 
@@ -129,6 +131,9 @@ func (n *Node) bgpSessions() (all []session, _ error) {
 		}
 		if p, found := n.findPath(c.Local.Addr(), remote); found {
 			s := session{path: p}
+			if c.Owned {
+				s.user = UserID(c.Owner)
+			}
 			if p.isDirect && isBound[bfdPort] {
 				s.bfdPort = bfdPort
 			} else if !p.isDirect && isBound[multihopBFDPort] {
@@ -183,6 +188,7 @@ func (n *Node) ospfSessions(ctx context.Context) (all []session) {
 			for _, link := range instance.Interfaces {
 				for _, p := range ospfPaths(&link, ipv6) {
 					s := session{path: p, isOSPF: true}
+					s.user = ospfUser(settings, &instance)
 					if instance.BFDUp {
 						s.bfdPort = bfdPort
 					}

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"math"
-	"os/user"
 	"slices"
 	"strconv"
 
@@ -155,51 +154,40 @@ func addCounters(conn *nftables.Conn, packets []packet) *nftables.Table {
 
 // senders are the sockets of a stage.
 type senders struct {
-	farEnds int           // sends the packets that the stage receives
-	own     map[int][]int // send the stage's own packets, by address family
+	farEnds int            // sends the packets that the stage receives
+	own     map[sender]int // send the stage's own packets
 }
 
-// openSenders opens a socket for each user that a node's programs run as, because an output chain may admit only some users.
+type sender struct {
+	user   UserID
+	family int
+}
+
 func openSenders() (s *senders, err error) {
-	s = &senders{own: map[int][]int{}}
+	s = &senders{own: map[sender]int{}}
 	s.farEnds, err = unix.Socket(unix.AF_PACKET, unix.SOCK_DGRAM|unix.SOCK_CLOEXEC, 0)
-	if err != nil {
-		return s, err
-	}
-	for _, name := range []string{"root", "rhid", "frr", "bird"} {
-		account, err := user.Lookup(name)
-		if err != nil {
-			continue
-		}
-		for _, family := range []int{unix.AF_INET, unix.AF_INET6} {
-			socket, err := openRawAs(account, family)
-			if errors.Is(err, unix.EAFNOSUPPORT) {
-				continue
-			} else if err != nil {
-				return s, err
-			}
-			s.own[family] = append(s.own[family], socket)
-			if err := unix.SetsockoptInt(socket, unix.SOL_SOCKET, unix.SO_PRIORITY, ownPriority); err != nil {
-				return s, err
-			}
-		}
-	}
-	return s, nil
+	return s, err
 }
 
-// openRawAs opens a socket that the firewall takes for a user's. The firewall goes by the thread's IDs for the file system.
-func openRawAs(account *user.User, family int) (int, error) {
-	uid, _ := strconv.Atoi(account.Uid) //nolint:errcheck // on Linux it is a number
-	gid, _ := strconv.Atoi(account.Gid) //nolint:errcheck // as above
-	if err := errors.Join(unix.Setfsgid(gid), unix.Setfsuid(uid)); err != nil {
+// socketOf returns a socket that the firewall takes for a user's. The firewall goes by the thread's IDs for the file system.
+func (s *senders) socketOf(who sender) (int, error) {
+	if socket, isOpen := s.own[who]; isOpen {
+		return socket, nil
+	}
+	if err := errors.Join(unix.Setfsgid(who.user.group()), unix.Setfsuid(int(who.user))); err != nil {
 		return 0, err
 	}
-	socket, err := unix.Socket(family, unix.SOCK_RAW|unix.SOCK_CLOEXEC, unix.IPPROTO_RAW)
-	return socket, errors.Join(err, unix.Setfsuid(unix.Geteuid()), unix.Setfsgid(unix.Getegid()))
+	socket, err := unix.Socket(who.family, unix.SOCK_RAW|unix.SOCK_CLOEXEC, unix.IPPROTO_RAW)
+	if err := errors.Join(err, unix.Setfsuid(unix.Geteuid()), unix.Setfsgid(unix.Getegid())); err != nil {
+		return 0, err
+	}
+	s.own[who] = socket
+	return socket, unix.SetsockoptInt(socket, unix.SOL_SOCKET, unix.SO_PRIORITY, ownPriority)
 }
 
 func (s *senders) close() {
-	for _, socket := range slices.Concat([]int{s.farEnds}, s.own[unix.AF_INET], s.own[unix.AF_INET6]) {
+	unix.Close(s.farEnds)
+	for _, socket := range s.own {
 		unix.Close(socket)
 	}
 }
@@ -219,20 +207,22 @@ func (s *senders) send(p packet, link *stageLink) error {
 		if link.farEnd == 0 { // The packet cannot arrive, whatever the rules are, so the flow is not judged.
 			return nil
 		}
-		err := rawsock.Descriptor(s.farEnds).SendOnLink(link.farEnd, string(link.Attrs().HardwareAddr), etherType, p.encode())
+		err := rawsock.Descriptor(s.farEnds).SendOnLink(link.farEnd, string(p.frameAddress(link.Attrs().HardwareAddr)), etherType, p.encode())
 		if errors.Is(err, unix.ENOBUFS) { // An ingress chain has dropped it.
 			return nil
 		}
 		return err
 	}
-	for _, socket := range s.own[family] {
-		if err := unix.BindToDevice(socket, p.Link); err != nil {
-			return err
-		}
-		// An output or egress chain that drops the packet makes the call fail.
-		if err := unix.Sendto(socket, p.encode(), 0, to); !errors.Is(err, unix.EPERM) && !errors.Is(err, unix.ENOBUFS) {
-			return err
-		}
+	socket, err := s.socketOf(sender{p.User, family})
+	if err != nil {
+		return err
+	}
+	if err := unix.BindToDevice(socket, p.Link); err != nil {
+		return err
+	}
+	// An output or egress chain that drops the packet makes the call fail.
+	if err := unix.Sendto(socket, p.encode(), 0, to); !errors.Is(err, unix.EPERM) && !errors.Is(err, unix.ENOBUFS) {
+		return err
 	}
 	return nil
 }
