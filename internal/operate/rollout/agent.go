@@ -17,6 +17,7 @@ import (
 	"rhid/internal/api/control"
 	"rhid/internal/api/controlhttp"
 	"rhid/internal/config"
+	"rhid/internal/operate/rollout/programs"
 )
 
 // Agent is a node's side of a rollout.
@@ -57,6 +58,9 @@ type pendingStep interface {
 // Serve answers requests. It rolls the node back if the input or ctx ends before a commit, or if the replies are not read.
 func (a *Agent) Serve(ctx context.Context, in io.Reader, out io.Writer) error {
 	syscall.Umask(0o022) // the daemon must be able to enter new directories
+	if err := programs.SearchSystemDirectories(); err != nil {
+		return err
+	}
 	defer a.releaseLock()
 	a.serveRequests(ctx, in, out)
 	if a.step == nil {

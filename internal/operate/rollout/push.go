@@ -37,6 +37,7 @@ type Push struct {
 	files       fileSet
 	modes       fileModes
 	monitor     string
+	edited      []string         // the operator's own edits, which the return to a revision replaces
 	records     []storedRevision // The last one has the new files.
 	nodes       []*pushNode      // those that take part, in the order of their steps
 	connections []*connection
@@ -143,8 +144,8 @@ func (p *Push) updateDirectory() error {
 		return savePushBase(p.Directory, revision)
 	}
 	copies := workingCopies{pushChange: p.changeOf(p.nodes[0]), files: installation{archive: filepath.Join(p.Directory, "replaced")}}
-	if edited := copies.editedSince(p.records[0].Files); edited != nil {
-		p.Warn(fmt.Sprintf("your edited %s is now below %s", strings.Join(edited, " and "), copies.files.archive))
+	if p.edited != nil {
+		p.Warn(fmt.Sprintf("your edited %s is now below %s", strings.Join(p.edited, " and "), copies.files.archive))
 	}
 	return copies.update(revision)
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 )
 
 // workingCopies is the operator's directory on one node. Each node has the files there, so that the operator can work on any.
@@ -13,19 +14,30 @@ type workingCopies struct {
 	files installation
 }
 
-// editedSince names the copies that have neither the content of the previous push nor the new one. Without a previous push, there are none.
-func (c *workingCopies) editedSince(previous fileSet) (edited []string) {
+// edited names the copies that have neither the content of the previous push, nor the new one, nor that which the directory last got.
+// Pushes from other directories may have come since then, so filesOf looks a revision up. Without a previous push, none is edited.
+func (c *workingCopies) edited(previous fileSet, filesOf func(revision int) fileSet) (names []string) {
+	if previous == nil {
+		return nil
+	}
 	present, _ := readFileSet(c.Directory, c.Sites) //nolint:errcheck // update meets the same error
+	pushed := []fileSet{previous, c.Files}
+	if b, err := readBase(filepath.Join(c.Directory, pushBaseName)); err == nil && b != nil {
+		if b.Latest.Hash == hashOf(present) { // This holds even if the history has dropped that revision.
+			return nil
+		}
+		pushed = append(pushed, filesOf(b.Latest.Number))
+	}
 	for _, f := range present {
-		isIn := func(set fileSet) bool {
+		hasIt := func(set fileSet) bool {
 			content, found := set.content(f.Path)
 			return found && bytes.Equal(content, f.Content)
 		}
-		if previous != nil && !isIn(previous) && !isIn(c.Files) {
-			edited = append(edited, f.Path)
+		if !slices.ContainsFunc(pushed, hasIt) {
+			names = append(names, f.Path)
 		}
 	}
-	return edited
+	return names
 }
 
 // update writes the files of a revision, and records that they are derived from it.

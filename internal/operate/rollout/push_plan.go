@@ -41,6 +41,10 @@ func (p *Push) Prepare(context.Context) (err error) {
 		p.Warn(warning)
 	}
 	p.planRecords(time.Now())
+	if p.Revision != 0 {
+		copies := workingCopies{pushChange: p.changeOf(p.nodes[0])}
+		p.edited = copies.edited(p.records[0].Files, p.filesOf)
+	}
 	for _, name := range fileSet(p.records[0].Files).abandonedBy(p.files) {
 		p.Warn(fmt.Sprintf("the last push had %s, and this one does not; the nodes keep that file as it is", name))
 	}
@@ -138,6 +142,17 @@ func (p *Push) checkLosses() error {
 		}
 	}
 	return p.checkNoEdits()
+}
+
+// filesOf returns the files of a revision, or nil if no node has them.
+func (p *Push) filesOf(revision int) fileSet {
+	for _, n := range p.nodes {
+		answer, err := n.agent.call(request{Op: opPushState, Push: p.changeOf(n), Revision: revision})
+		if err == nil && answer.PushState.Requested != nil {
+			return answer.PushState.Requested
+		}
+	}
+	return nil
 }
 
 // planRecords chooses the revisions for the history: the new files, and before them those of a push that has left no record.

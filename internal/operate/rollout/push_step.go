@@ -242,7 +242,11 @@ func (s *pushStep) commit(ctx context.Context) (warning string, err error) {
 		return "", errors.Join(errs...)
 	}
 	copies := workingCopies{pushChange: &s.pushChange, files: installation{disk: s.agent.disk, archive: s.agent.Archive}}
-	if edited := copies.editedSince(previous.Files); edited != nil {
+	filesOf := func(number int) fileSet {
+		stored, _ := s.agent.pushHistory().read(number) //nolint:errcheck // it then has no files
+		return stored.Files
+	}
+	if edited := copies.edited(previous.Files, filesOf); edited != nil {
 		warning = fmt.Sprintf("the copies in %s stay as they are, because somebody has edited %s there", s.Directory, strings.Join(edited, ", "))
 	} else {
 		errs = append(errs, copies.update(revision))

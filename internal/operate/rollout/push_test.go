@@ -166,3 +166,23 @@ func TestPushKnowsOnlyTheMonitorThatIsNamed(t *testing.T) {
 		t.Errorf("the nodes would get %q", content)
 	}
 }
+
+func TestFilesOfAnEarlierPushAreNoEdits(t *testing.T) {
+	version := func(text string) fileSet {
+		return fileSet{{Path: commonProxyName, Content: []byte(text)}, {Path: firewallName, Content: []byte(text)}}
+	}
+	copies := workingCopies{pushChange: &pushChange{Directory: t.TempDir(), Files: version("second")}}
+	must(t, copies.update(Revision{Number: 2, Hash: hashOf(copies.Files)}))
+
+	// Revision 3 comes from another directory, and this one then returns to revision 1.
+	copies.Files = version("first")
+	if edited := copies.edited(version("third"), func(int) fileSet { return nil }); edited != nil {
+		t.Errorf("nobody has edited %v", edited)
+	}
+	write(t, filepath.Join(copies.Directory, firewallName), "by hand")
+	history := map[int]fileSet{2: version("second")}
+	edited := copies.edited(version("third"), func(number int) fileSet { return history[number] })
+	if diff := cmp.Diff([]string{firewallName}, edited); diff != "" {
+		t.Errorf("after an edit (-want +got):\n%s", diff)
+	}
+}

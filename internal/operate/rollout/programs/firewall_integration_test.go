@@ -39,6 +39,7 @@ table inet filter {
     ct state { established, related } accept
     meta skuid 0 tcp dport 179 accept
     meta l4proto { 89, udp } accept
+    icmpv6 type nd-neighbor-solicit accept
   }
 }
 `
@@ -64,6 +65,10 @@ func routingFlows() (all []rehearsal.Flow) {
 	add("hello6", rehearsal.OSPF, "fe80::2", "ff02::5", 0)
 	add("hello6-out", rehearsal.OSPF, "fe80::11", "ff02::5", 0)
 	add("discovery", rehearsal.Discovery, "fe80::2", "fe80::11", 0)
+	add("solicitation", rehearsal.Discovery, "fe80::2", "ff02::1:ff00:11", 0)
+	add("solicitation-out", rehearsal.Discovery, "fe80::11", "ff02::1:ff00:2", 0)
+	add("gossip-out", rehearsal.UDP, "10.1.0.11", "10.1.0.12", 7946)
+	all[len(all)-1].User = 4242
 	add("echo6", rehearsal.Echo, "fd00:1::2", "fd00:1::11", 0)
 	add("never admitted", rehearsal.UDP, "10.1.0.2", "10.1.0.11", 9)
 	for host := range 5 { // more than the rate limit admits at once
@@ -101,13 +106,18 @@ func TestRehearsalFindsTheFlowsThatAMistakeDrops(t *testing.T) {
 		"no OSPF":              {"ip saddr 10.1.0.0/24 meta l4proto 89 accept", "", "ospf hello"},
 		"no OSPFv3":            {"ip6 saddr fe80::/10 meta l4proto 89 accept", "", "hello6"},
 		"no BGP over IPv6":     {"ip6 saddr fd00:1::/64 tcp dport 179 accept", "", "bgp6"},
-		"no ICMPv6":            {"{ echo-request, nd-neighbor-solicit }", "echo-reply", "discovery echo6"},
+		"no ICMPv6":            {"{ echo-request, nd-neighbor-solicit }", "echo-reply", "discovery solicitation echo6"},
 		"no pings":             {"icmp type echo-request", "icmp type echo-reply", "echo"},
 		"no loopback":          {"iif lo accept", "", "loopback"},
 		"no replies in":        {"ct state established,related accept", "", "bgp-out bgp6-out"},
 		"no replies out":       {"ct state { established, related } accept", "", "bgp bgp6 echo6 echo"},
 		"no output of OSPF":    {"{ 89, udp }", "udp", "ospf-out hello-out hello6-out"},
 		"another user's BGP":   {"skuid 0", "skuid 12345", "bgp-out bgp6-out"},
+		"only root's flows":    {"meta l4proto { 89,", "meta skuid 0 meta l4proto { 89,", "gossip-out"},
+		"only rhid's flows":    {"meta l4proto { 89,", "meta skuid 4242 meta l4proto { 89,", "bfd-out ospf-out hello-out hello6-out"},
+		"both users' flows":    {"meta l4proto { 89,", "meta skuid { 0, 4242 } meta l4proto { 89,", ""},
+		"no multicast":         {"ct state invalid drop", "meta pkttype multicast drop", "hello hello6 solicitation"},
+		"no OSPF frames":       {"ct state invalid drop", "ether daddr 01:00:5e:00:00:05 drop", "hello"},
 	} {
 		lost, err := RehearseFirewall(t.Context(), []byte(strings.Replace(goodRules, c.old, c.new, 1)), routingFlows())
 		if err != nil {
@@ -153,5 +163,15 @@ func TestLearnedElementsAreNoDifference(t *testing.T) {
 		if differing := running.differingFrom(loaded); err != nil || (differing != nil) != c.differs {
 			t.Errorf("after %q, the tables %q differ: %v", c.command, differing, err)
 		}
+	}
+}
+
+func TestFirewallIsFoundWithAUsersPath(t *testing.T) {
+	t.Setenv("PATH", "/usr/local/bin:/usr/bin:/bin")
+	if err := SearchSystemDirectories(); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := runningTables(t.Context()); err != nil {
+		t.Error(err)
 	}
 }

@@ -5,7 +5,10 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"os"
 	"os/exec"
+	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 )
@@ -18,6 +21,18 @@ const (
 
 // commandLimit is longer than systemd's own limit for a reload.
 const commandLimit = 2 * time.Minute
+
+// SearchSystemDirectories adds the directories of nft, HAProxy and the like to this process's PATH. Without secure_path, sudo passes on
+// the operator's PATH, which lacks them.
+func SearchSystemDirectories() error {
+	dirs := filepath.SplitList(os.Getenv("PATH"))
+	for _, dir := range []string{"/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin", "/sbin", "/bin"} {
+		if !slices.Contains(dirs, dir) {
+			dirs = append(dirs, dir)
+		}
+	}
+	return os.Setenv("PATH", strings.Join(dirs, ":"))
+}
 
 // run returns a program's output. The program runs to its end even if ctx ends, because an interruption would leave its result unknown.
 func run(ctx context.Context, input []byte, program string, args ...string) (string, error) {
