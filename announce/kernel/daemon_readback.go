@@ -143,6 +143,9 @@ func announced(d *readback.Daemon, a readback.Answer, fresh bool) (announce.Plac
 		return announce.Pending, notReadBackYet
 	case a.Stub:
 		return announce.Pending, d.Title + readback.InStubArea
+	case !a.Has && a.Full > 0 && a.Helper == "":
+		return announce.Pending, fmt.Sprintf("in the kernel, %s's OSPF database does not have it; "+
+			"the adjacency is up, so see whether the prefix list of %[1]s on this host permits the VIP", d.Title)
 	case !a.Has:
 		return announce.Pending, fmt.Sprintf("in the kernel, %s's OSPF database does not have it", d.Title)
 	case a.Full == 0:

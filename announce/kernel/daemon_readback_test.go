@@ -33,6 +33,9 @@ func TestRouteStateInRoutingDaemon(t *testing.T) {
 			"FRR has no OSPF neighbour: no other router has it"},
 		{"announced, stub area", true, readback.Answer{Stub: true, Asked: now}, false, announce.Pending, "FRR" + readback.InStubArea},
 		{"withdrawn, stub area", false, readback.Answer{Stub: true, Asked: now}, false, announce.Leaving, "FRR" + readback.InStubArea},
+		{"announced, filtered", true, readback.Answer{Asked: now, Full: 1}, false, announce.Pending,
+			"in the kernel, FRR's OSPF database does not have it; " +
+				"the adjacency is up, so see whether the prefix list of FRR on this host permits the VIP"},
 		{"announced, lost", true, readback.Answer{Asked: now}, false, announce.Pending, "in the kernel, FRR's OSPF database does not have it"},
 		{"announced, not asked since", true, readback.Answer{Asked: now}, true, announce.Pending, notReadBackYet},
 		{"announced, silent", true, readback.Answer{Has: true, Asked: now, Fault: silent}, false, announce.Pending, silent},

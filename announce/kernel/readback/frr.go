@@ -18,7 +18,10 @@ const vtyMark = "\x00\x00\x00"
 // vtyNoMatch is the status of an unknown command (CMD_ERR_NO_MATCH).
 const vtyNoMatch = 2
 
-var errUnknownCommand = errors.New("unknown command")
+var (
+	errUnknownCommand = errors.New("unknown command")
+	errRefused        = errors.New("was refused") // The output of such a command is returned too.
+)
 
 func vtyEnd(b []byte) int {
 	if i := bytes.Index(b, []byte(vtyMark)); i >= 0 && len(b) > i+len(vtyMark) {
@@ -45,7 +48,7 @@ func vty(c *conn, command string) ([]byte, error) {
 		return nil, fmt.Errorf("%q was refused with status %d: %w", command, status, errUnknownCommand)
 	}
 	if status != 0 {
-		return nil, fmt.Errorf("%q was refused with status %d: %.200s", command, status, bytes.TrimSpace(text))
+		return text, fmt.Errorf("%q %w with status %d: %.200s", command, errRefused, status, bytes.TrimSpace(text))
 	}
 	return withinVRF(text, c.vrf), nil
 }

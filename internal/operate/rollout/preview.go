@@ -114,7 +114,7 @@ func (r *Rollout) planUpdate(n *node, plan *Plan) error {
 // invalid while some of the node's files are still to come.
 func (r *Rollout) askForPreview(n *node, plan *Plan) (reply, error) {
 	pending := n.newSecrets()
-	q := &planRequest{AwaitsFiles: len(pending) > 0}
+	q := &planRequest{AwaitsFiles: len(pending) > 0, NewVIPs: queryOfNewVIPs(parseRunning(r.previousOf(n)), n.cfg, n.Node)}
 	if r.lacksOwnBase && n == r.inForce() {
 		q.Compare = r.files
 	}
@@ -126,7 +126,7 @@ func (r *Rollout) askForPreview(n *node, plan *Plan) (reply, error) {
 		answer.Outlook = nil
 	}
 	r.noteUndoneRevisions(n.host, answer.Resembles, plan)
-	return answer, nil
+	return answer, judgeFiltered(n.Node, answer.Filtered, plan)
 }
 
 // describeUpdate puts the step of a running node into words.

@@ -9,6 +9,7 @@ import (
 	"net/netip"
 	"time"
 
+	"rhid/announce/kernel/readback"
 	"rhid/internal/api/control"
 	"rhid/services"
 )
@@ -67,6 +68,8 @@ type request struct {
 type planRequest struct {
 	AwaitsFiles bool   `json:"awaits_files,omitempty"` // the step brings secrets, certificates or data files
 	Compare     []file `json:"compare,omitempty"`      // a configuration without a base, to compare with the history
+
+	NewVIPs *filterQuery `json:"new_vips,omitempty"`
 }
 
 type reply struct {
@@ -84,6 +87,8 @@ type reply struct {
 	IsStopped bool              `json:"is_stopped,omitempty"` // No daemon runs with the fetched files.
 
 	Resembles int `json:"resembles,omitempty"` // an earlier revision that is closer to the compared files than the running ones are
+
+	Filtered []readback.Filtered `json:"filtered,omitempty"` // of the previewed configuration's new VIPs
 
 	Outages []control.ServiceOutage `json:"outages,omitempty"`
 
