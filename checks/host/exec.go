@@ -74,6 +74,7 @@ type execProbe struct {
 	Limit     string        // the timeout as text for messages
 	Within    time.Duration // the timeout that ServeExec applies
 	VRF       vrf.Name      `json:",omitempty"`
+	Offline   bool          `json:",omitempty"` // see Try
 	as        *syscall.Credential
 
 	keepHelpers bool // do not kill the processes that the command leaves running
@@ -121,11 +122,20 @@ func (o *execOptions) environment(t checks.Target) []string {
 // Probe runs the command and returns once it has exited. If the kernel cannot kill it, Probe blocks, which
 // keeps the Runner from starting a second one.
 func (p *execProbe) Probe(ctx context.Context) checks.Result {
+	if p.Offline {
+		return p.probeOffline(ctx)
+	}
+	return p.probeIn(ctx, p.VRF)
+}
+
+func (p *execProbe) probeIn(ctx context.Context, in network) checks.Result {
 	if ctx.Err() != nil {
 		return checks.Failf(checks.CauseInternal, "the probe was stopped").Result("")
 	}
-	g, err := startGroup(p.Argv, p.Env, p.as, p.VRF)
-	if err != nil {
+	g, err := startGroup(p.Argv, p.Env, p.as, in)
+	if errors.Is(err, errCannotIsolate) {
+		return checks.Result{OK: true, Detail: errCannotIsolate.Error()}
+	} else if err != nil {
 		return startFailure(p.Argv[0], err).Result("")
 	}
 	var ended, flooded bool
@@ -140,6 +150,9 @@ func (p *execProbe) Probe(ctx context.Context) checks.Result {
 	ended = ended || (p.keepHelpers && g.hasExited()) // the flood may come from a background helper
 	state := g.finish(ended && p.keepHelpers)
 	line := g.firstLine()
+	if p.keepHelpers {
+		line = cmp.Or(g.deniedLine(), line)
+	}
 	switch {
 	case ended:
 		return p.evaluate(state, line)

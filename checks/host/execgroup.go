@@ -18,7 +18,6 @@ import (
 
 	"rhid/checks"
 	"rhid/internal/sys/rawsock"
-	"rhid/internal/sys/vrf"
 )
 
 // group is a command and the processes that stayed in its process group.
@@ -29,12 +28,15 @@ type group struct {
 	out, errout output
 }
 
+// network decides where a command's sockets lead. It is a VRF, or offline.
+type network interface{ BindChildren() error }
+
 // fallbackShell runs a script without a #! line, as execvp(3) does.
 const fallbackShell = "/bin/sh"
 
 // startGroup starts a command in a new process group, with empty input. It also gets a new session: with
 // autogroup scheduling (sched(7)), it then takes no CPU time from the daemon's share.
-func startGroup(argv, env []string, as *syscall.Credential, in vrf.Name) (*group, error) {
+func startGroup(argv, env []string, as *syscall.Credential, in network) (*group, error) {
 	g := &group{cmd: exec.Command(argv[0], argv[1:]...), exited: make(chan struct{}), flooded: make(chan struct{})}
 	err := errors.Join(g.out.open(&g.cmd.Stdout), g.errout.open(&g.cmd.Stderr))
 	g.cmd.Env = env
@@ -201,7 +203,7 @@ func credential(name string) (*syscall.Credential, error) {
 // startUnprivileged starts a command in a VRF, without the daemon's capabilities and priority. The VRF,
 // capabilities and priority are properties of a thread, so it changes them on a disposable thread. The goroutine
 // never unlocks that thread, which therefore exits with the goroutine.
-func startUnprivileged(cmd *exec.Cmd, in vrf.Name) error {
+func startUnprivileged(cmd *exec.Cmd, in network) error {
 	started := make(chan error)
 	go func() {
 		runtime.LockOSThread()
@@ -217,7 +219,7 @@ func startUnprivileged(cmd *exec.Cmd, in vrf.Name) error {
 
 // startOnThisThread drops the calling thread's ambient capabilities and raised priority, enters the VRF, and starts
 // the command. The thread must not be used for anything else afterwards.
-func startOnThisThread(cmd *exec.Cmd, in vrf.Name) error {
+func startOnThisThread(cmd *exec.Cmd, in network) error {
 	// A command would inherit the ambient capabilities. The thread keeps its other capabilities, which it
 	// needs to change the command's user.
 	if err := unix.Prctl(unix.PR_CAP_AMBIENT, unix.PR_CAP_AMBIENT_CLEAR_ALL, 0, 0, 0); err != nil {

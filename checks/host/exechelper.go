@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"rhid/internal/sys/vrf"
 )
 
 // hasWriter reports whether a process still has the other end of a pipe open.
@@ -31,7 +33,7 @@ func discardUntilClosed(pipe *os.File) {
 	cat.Env = []string{}
 	cat.Dir = "/"
 	cat.SysProcAttr = &unix.SysProcAttr{Setsid: true}
-	if startUnprivileged(cat, "") == nil && cat.Wait() == nil {
+	if startUnprivileged(cat, vrf.Name("")) == nil && cat.Wait() == nil {
 		return
 	}
 	_ = pipe.SetReadDeadline(time.Time{}) // pipes support deadlines

@@ -71,8 +71,13 @@ func (r *remoteExec) ask(ctx context.Context, q execRequest) (res checks.Result,
 // daemon's own user without capabilities. Exit status 0 is OK. Unlike a check, a command that exits in
 // time may leave processes running.
 func Run(ctx context.Context, argv, env []string) checks.Result {
-	env = append((&execOptions{}).environment(checks.Target{}), env...)
-	p := execProbe{Argv: argv, Env: env, Limit: "its timeout", keepHelpers: true}
+	return runScript(ctx, execProbe{Argv: argv, Env: env})
+}
+
+func runScript(ctx context.Context, p execProbe) checks.Result {
+	p.Env = append((&execOptions{}).environment(checks.Target{}), p.Env...)
+	p.Limit = "its timeout"
+	p.keepHelpers = true
 	if socket := os.Getenv(ExecSocket); socket != "" {
 		return (&remoteExec{socket: socket, command: p}).Probe(ctx)
 	}

@@ -27,6 +27,8 @@ type notifications struct {
 	state    *state.Dir
 	model    chan *model.Model // the latest applied model
 
+	shadowRoles func() map[string]string // see notify.Settings
+
 	mu  sync.Mutex
 	all []*notify.Notifier
 }
@@ -64,7 +66,7 @@ func (n *notifications) run(ctx context.Context) error {
 	started := time.Now()
 	settings := notify.Settings{
 		Self: n.peers.Self, Started: started, Since: n.journalledStart(), Descriptions: descriptions.Load, Phase: n.phase,
-		Journal: n.kept, Replicate: n.journals.Push, Log: n.peers.Log,
+		Journal: n.kept, Replicate: n.journals.Push, Log: n.peers.Log, ShadowRoles: n.shadowRoles,
 		IsSender:    func() bool { return n.isSender(started) },
 		EngineBoots: sync.OnceValue(func() uint32 { return notify.NextEngineBoots(n.state) }),
 	}

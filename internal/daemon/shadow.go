@@ -49,6 +49,7 @@ type shadowWatch struct {
 
 	mu         sync.Mutex
 	signs      map[string]datedSigns // by node
+	roles      map[string]string     // by service; replaced, never changed
 	comparison shadow.Comparison
 }
 
@@ -71,6 +72,31 @@ func (w *shadowWatch) attach(d *Daemon, _ *model.Model, task taskStarter) {
 	d.answerers[askSigns] = w.answerSigns
 	d.noDrills = errShadowDrill
 	task("shadow", w.compareShadow)
+	d.notifications.shadowRoles = w.keepalivedRoles
+	task("notifications", d.notifications.run)
+}
+
+func (w *shadowWatch) keepalivedRoles() map[string]string {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.roles
+}
+
+// noteRoles infers keepalived's role for each of this node's services from the host's addresses.
+func (w *shadowWatch) noteRoles(s *report.Snapshot, signs shadow.Signs) {
+	roles := map[string]string{}
+	for i := range s.Services {
+		switch r := &s.Services[i]; {
+		case r.Remote:
+		case signs[r.Model.Name] == shadow.OnInterface:
+			roles[r.Model.Name] = "MASTER"
+		default:
+			roles[r.Model.Name] = "BACKUP"
+		}
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.roles = roles
 }
 
 // describe adds the comparison to s. It removes the BGP sessions, because shadow mode only presumes them.
@@ -137,6 +163,7 @@ func (w *shadowWatch) sampleHost(s *report.Snapshot) {
 		return
 	}
 	w.store(w.journal.node, signs)
+	w.noteRoles(s, signs)
 }
 
 func (w *shadowWatch) fetchSigns(ctx context.Context) {

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"rhid/checks"
 	"rhid/checks/host"
 )
 
@@ -27,6 +28,10 @@ func (n *Notifier) runCommands(ctx context.Context, m Message) (int, error) {
 func (n *Notifier) runCommand(ctx context.Context, a *Alert, args ...string) error {
 	ctx, cancel := context.WithTimeout(ctx, n.conf.Timeout)
 	defer cancel()
+	return n.explainResult(host.Run(ctx, slices.Concat(n.conf.Exec.Command, args), n.environment(a)))
+}
+
+func (n *Notifier) environment(a *Alert) []string {
 	limited := *a
 	limited.maxText = maxVariableBytes - len("RHID_TEXT=")
 	env := []string{
@@ -47,13 +52,21 @@ func (n *Notifier) runCommand(ctx context.Context, a *Alert, args ...string) err
 	for i, variable := range env {
 		env[i] = truncate(strings.ReplaceAll(variable, "\x00", `\x00`), maxVariableBytes)
 	}
-	result := host.Run(ctx, slices.Concat(n.conf.Exec.Command, args), env)
-	if result.OK {
+	return env
+}
+
+// explainResult returns the error of runCommand, with its cure. A keepalived script was written for root, and seldom checks its steps,
+// so one that was denied something has failed whatever its exit status is.
+func (n *Notifier) explainResult(result checks.Result) error {
+	program := n.conf.Exec.Command[0]
+	cure := host.CureOfDenial(result.Detail)
+	switch {
+	case result.Blind:
+		return fmt.Errorf("%s: %s", program, result.Detail)
+	case result.OK && (cure == "" || !n.isKeepalived()):
 		return nil
+	case cure == "":
+		cure = "check the command and its path; it runs as the user rhid-check, with a /tmp of its own, and without /root or /home"
 	}
-	err := fmt.Errorf("%s: %s", n.conf.Exec.Command[0], result.Detail)
-	if result.Blind {
-		return err
-	}
-	return rejectedError{err}
+	return rejectedError{fmt.Errorf("%s: %s; %s", program, result.Detail, cure)}
 }

@@ -23,7 +23,7 @@ func (f *fault) set(detail string) {
 	if f.since.IsZero() {
 		f.since = time.Now()
 	}
-	f.detail = truncate(printable(detail), 500)
+	f.detail = truncate(printable(detail), 700)
 }
 
 // health is the state behind a receiver's notify alarm. It is safe for concurrent use.

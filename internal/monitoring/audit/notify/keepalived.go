@@ -32,13 +32,13 @@ func vrrpState(e *control.Event) string {
 // trackTransition reports whether an event of this node changes the state of a service.
 func (n *Notifier) trackTransition(e *control.Event) bool {
 	if e.Kind == "daemon" && e.What == control.Started {
-		clear(n.vrrpStates)
+		clear(n.transitions)
 	}
 	state := vrrpState(e)
-	if state == "" || state == n.vrrpStates[e.Service] {
+	if last := n.transitions[e.Service]; state == "" || state == vrrpState(&last) {
 		return false
 	}
-	n.vrrpStates[e.Service] = state
+	n.transitions[e.Service] = *e
 	return true
 }
 

@@ -34,6 +34,10 @@ type Settings struct {
 	Journal       *journal.Journal
 	Replicate     func(context.Context) // asks the other nodes to copy the journal now
 	Log           *slog.Logger
+
+	// ShadowRoles returns MASTER or BACKUP for each service, as keepalived has it on this host. It is set only in shadow mode, in which
+	// nothing is delivered.
+	ShadowRoles func() map[string]string
 }
 
 // Notifier delivers alerts to one receiver.
@@ -48,11 +52,14 @@ type Notifier struct {
 	notified   map[string]bool            // alarms that the receiver knows as firing
 	resolvedAt map[string]time.Time       // when any node delivered the end of an alarm
 	announcers map[string]map[string]bool // by service and node
-	vrrpStates map[string]string          // this node's keepalived state, by service
 	queue      []Alert                    // undelivered events
 	outages    map[string]outage          // by service
 	failovers  []Alert                    // of all nodes, while their alerts last
 	clock      clusterClock
+
+	transitions map[string]control.Event // the last change of this node's keepalived state, by service
+	keepalived  keepalivedWatch
+	trial       trial
 
 	batcher       batcher
 	nextSend      time.Time
@@ -69,7 +76,7 @@ type reconfiguration struct {
 func New(conf *config.Notify, settings Settings) *Notifier {
 	n := &Notifier{
 		Settings: settings, conf: conf, alarms: map[string]*trackedAlarm{}, notified: map[string]bool{}, resolvedAt: map[string]time.Time{},
-		announcers: map[string]map[string]bool{}, vrrpStates: map[string]string{}, outages: map[string]outage{},
+		announcers: map[string]map[string]bool{}, transitions: map[string]control.Event{}, outages: map[string]outage{},
 		health: health{receiver: conf.Name, log: settings.Log},
 	}
 	n.send = n.sendToReceiver
@@ -90,6 +97,7 @@ func (n *Notifier) applyReload() {
 	wasKeepalived := n.isKeepalived()
 	n.conf = next.conf
 	n.Sites = next.sites
+	n.trial = trial{}
 	if wasKeepalived != n.isKeepalived() { // the queue holds the wrong kind of event
 		n.queue = nil
 	}
@@ -103,11 +111,19 @@ func (n *Notifier) Run(ctx context.Context) {
 	for {
 		stopping := ctx.Err() != nil
 		n.applyReload()
-		n.readJournal()
-		if n.isKeepalived() {
+		switch {
+		case n.ShadowRoles != nil && stopping:
+		case n.ShadowRoles != nil:
+			n.tryCommand(ctx)
+		case n.isKeepalived():
+			n.readJournal()
+			n.correctAfterKeepalived(time.Now())
 			n.deliverTransitions(scriptCtx)
-		} else if !stopping && n.deliverBatch(ctx) {
-			continue
+		default:
+			n.readJournal()
+			if !stopping && n.deliverBatch(ctx) {
+				continue
+			}
 		}
 		if stopping {
 			return
