@@ -127,6 +127,8 @@ func Cluster(status *control.Status, cfg *config.Config, found []control.Finding
 		v.reportVersions(&r)
 		v.reportConfigurations(&r)
 		reportOverrides(&r, status.Cluster.Intents)
+	}
+	if status.Cluster != nil && status.Shadow == nil { // A shadow sends no probes, whatever its file says.
 		reportMissingPathProbes(&r, status, cfg)
 		reportUntestedStandbys(&r, status)
 	}
