@@ -37,11 +37,12 @@ for unit in rhid.service rhid-dns.service rhid-exec.service rhid-exec.socket rhi
 	relocate "systemd/$unit" | put 644 "lib/systemd/system/$unit"
 done
 relocate systemd/exec-user.conf | put 644 lib/rhid/exec-user.conf
+relocate systemd/start-pre | put 755 libexec/rhid/start-pre
 relocate systemd/stop-post | put 755 libexec/rhid/stop-post
 relocate nfpm/postinstall.sh | put 755 lib/rhid/setup
 put 644 lib/rhid/needrestart.conf <packaging/needrestart/rhid.conf
 put 644 lib/sysusers.d/rhid.conf <packaging/systemd/sysusers.conf
-put 644 lib/sysctl.d/60-rhid.conf <packaging/sysctl/60-rhid.conf
+put 644 lib/rhid/sysctl.conf <packaging/sysctl/60-rhid.conf
 
 "$BIN/rhid" completion bash | put 644 share/bash-completion/completions/rhid
 "$BIN/rhid" completion zsh | put 644 share/zsh/site-functions/_rhid

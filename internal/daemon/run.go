@@ -70,7 +70,7 @@ func New(ctx context.Context, opts Options) (*Daemon, error) {
 		d.log = d.log.With("shadow", true)
 		d.log.Warn("shadow mode: nothing is announced, and no notification is sent")
 		d.network = newShadowWatch()
-		d.system = &hostSystem{log: d.log, view: d.hostView}
+		d.system = &hostSystem{log: d.log, view: d.hostView, isShadow: true}
 		reword = shadow.Hypothetical
 		if m, err = shadow.PresumeRouters(m); err != nil {
 			return nil, err

@@ -43,6 +43,8 @@ type hostSystem struct {
 	probes  *pathprobe.Host // nil without path probes
 	watch   hostWatch
 	reloads *firewallreload.Detector // made by openChecks
+
+	isShadow bool
 }
 
 func (p *hostSystem) firewallReloading() bool { return p.reloads.Reloading() }
@@ -92,7 +94,7 @@ func (p *hostSystem) serveControl(source control.Source, c config.Control, task 
 }
 
 func (p *hostSystem) doctor(m *model.Model) *doctor.Host {
-	h := &doctor.Host{Model: m, Running: true, Daemon: true, View: p.view}
+	h := &doctor.Host{Model: m, Running: true, Daemon: true, Shadow: p.isShadow, View: p.view}
 	if p.probes != nil {
 		h.Redirect = p.probes.LastRedirect()
 	}

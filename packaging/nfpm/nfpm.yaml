@@ -59,10 +59,11 @@ contents:
   - {src: packaging/systemd/rhid-drill.service, dst: /usr/lib/systemd/system/rhid-drill.service, file_info: {mode: 0644}}
   - {src: packaging/systemd/rhid-drill.timer, dst: /usr/lib/systemd/system/rhid-drill.timer, file_info: {mode: 0644}}
   # SELinux labels the files in /usr/libexec as programs, and those in /usr/lib as libraries.
+  - {src: packaging/systemd/start-pre, dst: /usr/libexec/rhid/start-pre, file_info: {mode: 0755}}
   - {src: packaging/systemd/stop-post, dst: /usr/libexec/rhid/stop-post, file_info: {mode: 0755}}
   - {src: packaging/systemd/exec-user.conf, dst: /usr/lib/rhid/exec-user.conf, file_info: {mode: 0644}}
   - {src: packaging/systemd/sysusers.conf, dst: /usr/lib/sysusers.d/rhid.conf, file_info: {mode: 0644}}
-  - {src: packaging/sysctl/60-rhid.conf, dst: /usr/lib/sysctl.d/60-rhid.conf, file_info: {mode: 0644}}
+  - {src: packaging/sysctl/60-rhid.conf, dst: /usr/lib/rhid/sysctl.conf, file_info: {mode: 0644}}
   - {src: packaging/needrestart/rhid.conf, dst: /etc/needrestart/conf.d/rhid.conf, type: config|noreplace, file_info: {mode: 0644}}
 
   # /etc/rhid/rhid.yaml itself is nobody's but the operator's.

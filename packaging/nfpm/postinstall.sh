@@ -36,9 +36,17 @@ case $(readlink "$dropin") in
 	;;
 esac
 
+# Up to 0.11 the package set its sysctls at boot. A host that runs with them keeps that, because it may have a unit of its own, or
+# VIPs before rhid starts. Elsewhere the unit sets them when rhid goes live.
+sysctls=/etc/sysctl.d/60-rhid.conf
+arp=$(cat /proc/sys/net/ipv4/conf/all/arp_ignore /proc/sys/net/ipv4/conf/all/arp_announce 2>/dev/null | tr -d '\n')
+if [ -e /etc/rhid/rhid.yaml ] && [ "$arp" = 12 ] && [ ! -e $sysctls ] && [ ! -L $sysctls ]; then
+	mkdir -p /etc/sysctl.d
+	ln -s /usr/lib/rhid/sysctl.conf $sysctls
+fi
+
 if [ -d /run/systemd/system ]; then
 	systemctl daemon-reload
-	/usr/lib/systemd/systemd-sysctl 60-rhid.conf || true # read-only in a container
 	if systemctl is-active --quiet rhid.service; then
 		echo 'rhid: the running daemon is still the old one; when every node has the package, run "rhid rollout --restart"'
 	fi

@@ -25,6 +25,7 @@ type Host struct {
 	File     string              // the configuration file, if the commands in corrections must name it
 	Running  bool                // the node's daemon runs, so rhid's ports and tunnel are expected to be in use
 	Daemon   bool                // this process is that daemon, or about to be
+	Shadow   bool                // that daemon runs in shadow mode
 	Redirect *pathprobe.Redirect // the last ICMP redirect that the daemon has received
 	View     *hostnet.View       // the daemon's; nil in another process
 

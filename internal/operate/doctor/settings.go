@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"os"
+	"path/filepath"
 	"slices"
 
 	"golang.org/x/sys/unix"
@@ -17,13 +19,23 @@ import (
 // Sysctls checks the kernel's settings. Each finding's evidence includes its correction.
 func (h *Host) Sysctls() []Finding {
 	r := report{node: h.Model.Self.Name}
-	if !h.mayHaveVIPs() {
+	isLive := h.Running && !h.Shadow
+	if !h.mayHaveVIPs() || (!isLive && unitSetsSysctls()) {
 		return nil
 	}
 	for _, p := range kernel.SysctlProblems() {
 		r.problem("sysctl", persistSysctl(p.Name, p.Wanted), "%s", p.Text).Alarm = true
 	}
 	return r.findings
+}
+
+// unitSetsSysctls reports whether this program is installed with the script by which its unit sets the sysctls when rhid goes live.
+func unitSetsSysctls() bool {
+	program, err := os.Executable()
+	if err == nil {
+		_, err = os.Stat(filepath.Join(filepath.Dir(program), "../libexec/rhid/start-pre"))
+	}
+	return err == nil
 }
 
 func persistSysctl(name, value string) string {
