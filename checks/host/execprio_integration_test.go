@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"rhid/internal/sys/vrf"
 )
 
 // The daemon runs at nice -5, which its commands must not inherit.
@@ -17,7 +19,7 @@ func TestExecPriority(t *testing.T) {
 		t.Fatalf("raising the priority (needs root): %v", err)
 	}
 	g, err := startGroup([]string{"/bin/sh", "-c", "nice; i=0; while [ $(nice) -lt 0 ] && [ $i -lt 20000 ]; do i=$((i+1)); done; sh -c nice"},
-		[]string{"PATH=" + execDefaultPath}, nil, "")
+		[]string{"PATH=" + execDefaultPath}, nil, vrf.Name(""))
 	if err != nil {
 		t.Fatal(err)
 	}
