@@ -51,7 +51,7 @@ func shadowUnderShippedUnit(t *testing.T, deb string) {
 	}
 	awaitAdvice := func(advice string) {
 		t.Helper()
-		h.Until("doctor advises "+advice, func() bool { return strings.Contains(h.Ask("rhid doctor --json; true"), advice) })
+		h.Until("doctor advises "+advice, func() bool { return strings.Contains(h.Ask("rhid doctor; true"), advice) })
 	}
 	testfile.Write(t, h.File("/usr/bin/notify-script"), stateScript, 0o755)
 	receiver := "notify: [{name: vrrp, exec: {command: [/usr/bin/notify-script], keepalived: true}}]\n"

@@ -142,7 +142,7 @@ func TestPackages(t *testing.T) {
 	t.Run("rpm installs and verifies", func(t *testing.T) { installRPM(t, rpm) })
 	t.Run("hosts run under systemd", func(t *testing.T) { underSystemd(t, deb) })
 	t.Run("systemctl reload reports the result", func(t *testing.T) { reloadUnderShippedUnit(t, deb) })
-	t.Run("a shadow tries the notify script, and sets no sysctl", func(t *testing.T) { shadowUnderShippedUnit(t, deb) })
+	t.Run("a shadow tries the script and sets no sysctl", func(t *testing.T) { shadowUnderShippedUnit(t, deb) })
 	t.Run("a notify script's helper lives", func(t *testing.T) { notifyHelperUnderShippedUnit(t, deb) })
 	t.Run("path probes work under the unit", func(t *testing.T) { pathProbesUnderShippedUnit(t, deb) })
 	t.Run("DNS works under its unit", func(t *testing.T) { dnsUnderShippedUnit(t, deb) })
