@@ -62,6 +62,9 @@ type Result struct {
 	// LostView is set when a proxy takes its clients, but its statistics cannot be read. The result repeats the last reading, and
 	// the check is reported as Blind.
 	LostView bool `json:"-"`
+	// LostSocket is set, with LostView, when the proxy's runtime socket is missing, refuses, or may not be used. That lasts until an
+	// operator repairs it.
+	LostSocket bool `json:"-"`
 
 	// Servers, if set, is the servers behind a proxy.
 	Servers *ProxyServers `json:"-"`
@@ -201,6 +204,8 @@ type Event struct {
 	// ProgramIsGone means that the watched process has exited, or that a proxy has left `fall` probes in a row unanswered. The check may
 	// have been Down before that, for another reason.
 	ProgramIsGone bool
+	// LostSocket means that the check's proxy has lost its runtime socket, and that no conclusive result has come since.
+	LostSocket bool
 	// ClientFailures is set while the check is Up, and its proxy cannot connect clients to a server.
 	ClientFailures *ClientFailures
 }

@@ -5,7 +5,7 @@ import "time"
 // ClientPorts are the TCP ports of this host at which the clients of a check's services arrive. Their accept queues show whether a
 // proxy takes its clients, whatever the proxy says about itself. The methods wait for the kernel, and are safe for concurrent use.
 type ClientPorts interface {
-	// Queue returns how many clients wait to be accepted, and whether each port has a listener. The answer is not older than notBefore.
+	// Queue returns how many clients wait to be accepted, and whether any port has a listener. The answer is not older than notBefore.
 	Queue(notBefore time.Time) (waiting int, listens bool)
 	// FindClient looks for a connection at the ports that has been accepted. It may have been closed recently.
 	FindClient() (client Client, found bool)

@@ -40,6 +40,7 @@ type reportedState struct {
 	isIndirect     bool // see Event.Indirect
 	clientsFailToo bool
 	clientFailures *ClientFailures
+	socketFault    string // the detail of a result with LostSocket, so that a change of the advice is reported
 }
 
 // criteria are the settings by which a check is evaluated.
@@ -103,6 +104,11 @@ func (e *evaluator) observe(res Result) {
 		return
 	}
 	e.detail = res.Detail
+	if res.LostSocket {
+		e.socketFault = res.Detail
+	} else if !res.Inconclusive { // The reload that brings the socket back leaves the servers unchecked for a moment.
+		e.socketFault = ""
+	}
 	e.foundClientFailures = res.ClientFailures
 	if res.Inconclusive {
 		e.decide()

@@ -22,6 +22,7 @@ type Failure struct {
 	Cause  Cause
 	Detail string
 	Blind  bool // this host lacked the resources to probe: no evidence about the target
+	Denied bool // this process lacks the permission to use the target's socket
 }
 
 // Failf returns a Failure with a formatted message for Result.Detail.

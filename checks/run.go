@@ -275,7 +275,7 @@ func (r *Runner) report(e *entry, at time.Time) {
 		ID: e.spec.ID, State: is.state, Degraded: is.degraded, Full: is.full, MayHang: is.mayHang, Maintenance: is.maintenance, Blind: is.blind,
 		OnBackups: is.onBackups, Exited: is.exited, At: at, Why: e.judge.why(), Result: last, LastGood: e.lastGood, Onset: e.onset,
 		ServersFailing: is.serversFailing, ProgramIsGone: is.lacksProgram, ClientFailures: is.clientFailures,
-		ClientsFailToo: is.clientsFailToo, Indirect: is.isIndirect,
+		ClientsFailToo: is.clientsFailToo, Indirect: is.isIndirect, LostSocket: is.socketFault != "",
 	}
 	async.Signal(r.wakeUp)
 	was.serversFailing = is.serversFailing

@@ -27,7 +27,7 @@ type workerProcess struct {
 // nameWorker adds the process to watch to a result. Only a refusal shows that HAProxy is gone, and a timeout shows nothing.
 // An answer that breaks off may be that of an old worker, which exits after a reload.
 func (p *prober) nameWorker(res *checks.Result) {
-	if res.Cause != checks.CauseRefused && res.Cause != checks.CauseTimeout {
+	if !lacksSocket(res) && res.Cause != checks.CauseTimeout {
 		res.PID = p.worker.pid
 		res.Unwatched = p.worker.unknown
 	}

@@ -240,7 +240,7 @@ func (p *prober) evaluate(ctx context.Context) checks.Result {
 	}
 	if f != nil {
 		res := p.excuseWithoutFiles(f)
-		res.NoProxy = res.Cause == checks.CauseRefused || res.Cause == checks.CauseTimeout || res.Cause == checks.CauseNetwork
+		res.NoProxy = f.Denied || res.Cause == checks.CauseRefused || res.Cause == checks.CauseTimeout || res.Cause == checks.CauseNetwork
 		return res
 	}
 	backends := p.backendsOf(b)

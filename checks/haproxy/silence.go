@@ -99,9 +99,10 @@ func (w *silenceWatch) answered(res checks.Result, worker workerProcess, load cl
 func (w *silenceWatch) unanswered(res checks.Result, socket string, endedAt time.Time) checks.Result {
 	// A probe that has timed out has been sampled meanwhile. If it waited for the kernel now, it would count as another failure.
 	if res.Cause != checks.CauseTimeout {
-		w.lookAtPorts(endedAt)
+		w.lookAtPorts(endedAt, lacksSocket(&res))
 	}
 	worker := w.watcher.knownWorkers().findRunning()
+	isFindable := w.watcher.hasFoundWorkers()
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	now := time.Now()
@@ -113,11 +114,18 @@ func (w *silenceWatch) unanswered(res checks.Result, socket string, endedAt time
 	signs := w.signs
 	signs.socket = socket
 	signs.pid = worker.pid
+	signs.isFindable = isFindable
+	if lacksSocket(&res) && signs.listens {
+		signs.socketFault = inspectSocket(socket, res.Cause)
+	}
 	return w.failIfStalled(w.view.explain(res, signs, now), now)
 }
 
-func (w *silenceWatch) lookAtPorts(refusedAt time.Time) {
+func (w *silenceWatch) lookAtPorts(refusedAt time.Time, needsSearch bool) {
 	_, listens := w.clientPorts().Queue(refusedAt)
+	if listens && needsSearch {
+		w.watcher.searchForWorkers(refusedAt)
+	}
 	if listens { // Without a listener HAProxy has exited, and no time must be lost.
 		w.searchForClient()
 	}
@@ -139,11 +147,12 @@ func (w *silenceWatch) searchForClient() {
 	}
 	client, found := w.clientPorts().FindClient()
 	workers := w.watcher.knownWorkers()
+	isForeign := client.IsOpen && len(workers) > 0 && !workers.haveUser(client.Owner)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.isAsked || w.isSilent {
 		w.signs.hasClient = found
-		w.signs.portsAreForeign = client.IsOpen && len(workers) > 0 && !workers.haveUser(client.Owner)
+		w.signs.portsAreForeign = isForeign
 	}
 }
 

@@ -104,12 +104,15 @@ func isNumber(text string) bool { return strings.Trim(text, "0123456789") == "" 
 func (r *statsReader) askSocket(ctx context.Context, command string) *reply {
 	conn, err := r.dialSocket(ctx)
 	switch {
-	case errors.Is(err, fs.ErrNotExist):
+	case errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ENOTDIR):
 		return failedReply(checks.CauseRefused, "%s does not exist: HAProxy does not run, or has its socket elsewhere", r.Socket)
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return failedReply(checks.CauseRefused, "connection refused at %s: HAProxy does not run", r.Socket)
 	case errors.Is(err, fs.ErrPermission):
-		return failedReply(checks.CauseInternal, "this process may not use %s: put its user into the group of the socket", r.Socket)
+		denied := failedReply(checks.CauseInternal, "this process may not use %s", r.Socket)
+		denied.failed.Detail += "; HAProxy's line must be: " + socketLine(r.Socket)
+		denied.failed.Denied = true
+		return denied
 	case err != nil:
 		return &reply{failed: checks.NetFailure(ctx, err, "HAProxy did not accept the connection to its socket within "+r.target.Within())}
 	}

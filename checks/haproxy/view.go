@@ -1,6 +1,7 @@
 package haproxy
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -9,8 +10,9 @@ import (
 
 // This file decides what a probe without statistics means for a proxy that has not stalled. It has no clock and no I/O.
 //
-// The statistics are only lost if HAProxy runs and listens. The check then repeats its last reading with a warning, provided that the
-// proxy has clients. Without any, nothing would show a later hang, so the failure stands.
+// The statistics are only lost if HAProxy runs and listens. The check then repeats its last reading with a warning. If the socket is
+// there and does not answer, the proxy must have clients, because it may be about to hang. A socket that is gone says nothing about the
+// proxy, so the check then needs neither clients nor an earlier reading.
 
 const (
 	// clientMemory is how long a proxy counts as having clients. It outlasts the pause between clients that are a minute apart.
@@ -32,12 +34,14 @@ func loadOf(backends []portBackend) (load clientLoad) {
 
 // proxySigns is what the kernel shows of a proxy that has not answered.
 type proxySigns struct {
-	socket string
+	socket      string
+	socketFault socketFault
 
-	pid   int       // a process that has answered earlier, and still exists; 0 if there is none
-	ranAt time.Time // when it was last seen to run since it went silent
+	pid        int       // a process of HAProxy that still exists; 0 if none is known
+	ranAt      time.Time // when it was last seen to run since it went silent
+	isFindable bool      // HAProxy's processes can be found without the socket, so a pid of 0 means that it has exited.
 
-	listens         bool      // Each port of the services has a listener.
+	listens         bool      // Some port of the services has a listener.
 	hasClient       bool      // A connection has been accepted there.
 	portsAreForeign bool      // Another program has accepted it, so the ports say nothing about HAProxy.
 	waitingSince    time.Time // since when clients have been in the accept queues; zero if none is
@@ -50,11 +54,12 @@ func (s *proxySigns) clientsHaveWaited(length time.Duration, now time.Time) bool
 // lastView remembers the last reading of a check, for the time in which there is no other.
 type lastView struct {
 	reading      *checks.Result // the last conclusive result with statistics; nil before the first
+	hasFailed    bool           // The latest answer was a failure.
 	load         clientLoad
 	lastClientAt time.Time
 
 	isLost          bool // HAProxy works, but its statistics cannot be read.
-	isSocketGone    bool // The socket refuses, although HAProxy was seen to live. A reload replaces the process, and not the socket.
+	isSocketGone    bool // The socket cannot be used, although HAProxy was seen to live.
 	portsAreForeign bool
 }
 
@@ -63,8 +68,10 @@ func (v *lastView) regain(res *checks.Result, load clientLoad, now time.Time) {
 	if load.open > 0 || (load.total > 0 && load.total != v.load.total && v.reading != nil) {
 		v.lastClientAt = now
 	}
-	*v = lastView{reading: v.reading, load: load, lastClientAt: v.lastClientAt}
-	if res.Inconclusive {
+	// A single failure may be the last answer of a worker that a reload stops. It must not stand for as long as the socket is lost.
+	isSingleFailure := !res.OK && !res.Confirmed && !v.hasFailed
+	*v = lastView{reading: v.reading, hasFailed: !res.OK, load: load, lastClientAt: v.lastClientAt}
+	if res.Inconclusive || isSingleFailure {
 		return
 	}
 	if v.reading == nil {
@@ -80,21 +87,24 @@ func (v *lastView) explain(res checks.Result, signs proxySigns, now time.Time) c
 		return res
 	}
 	wasExcused := v.isLost && now.Sub(v.lastClientAt) < clientMemory
-	isRefused := res.Cause == checks.CauseRefused
+	isRefused := lacksSocket(&res)
 	v.updateLoss(&signs, isRefused, now)
 	if !v.isLost {
-		if isRefused && signs.listens && !v.portsAreForeign {
-			res.Detail += "; the service's ports have listeners, so if it does run, restart it to get its socket back"
+		switch {
+		case res.Cause == checks.CauseRefused && signs.listens:
+			res.Detail += "; the service's ports have listeners, so if it does run, it may lack the line: " + socketLine(signs.socket)
+		case res.Cause == checks.CauseInternal && !signs.listens:
+			res.Detail = "nothing listens at the service's ports, so HAProxy probably does not run; " + res.Detail
 		}
 		return res
 	}
-	res.Detail = describeLostView(signs.socket, isRefused)
+	res.Detail = describeLostView(&signs, v.isSocketGone)
 	res.NoProxy = false
 	res.PID = signs.pid
 	if signs.hasClient || wasExcused {
 		v.lastClientAt = now
 	}
-	if v.reading == nil || now.Sub(v.lastClientAt) >= clientMemory {
+	if !v.isSocketGone && (v.reading == nil || now.Sub(v.lastClientAt) >= clientMemory) {
 		return res
 	}
 	return v.repeatReading(res.Detail, signs, now)
@@ -104,18 +114,19 @@ func (v *lastView) explain(res checks.Result, signs proxySigns, now time.Time) c
 func (v *lastView) updateLoss(signs *proxySigns, isRefused bool, now time.Time) {
 	v.portsAreForeign = v.portsAreForeign || signs.portsAreForeign
 	ownsPorts := signs.listens && !v.portsAreForeign
-	v.isSocketGone = ownsPorts && isRefused && (signs.pid != 0 || v.isSocketGone)
+	mayHaveReloaded := v.isSocketGone && !signs.isFindable // A reload replaces the known process.
+	v.isSocketGone = ownsPorts && isRefused && (signs.pid != 0 || mayHaveReloaded)
 	runs := ownsPorts && !isRefused && now.Sub(signs.ranAt) < longestSleep
 	// A process that began to ignore its clients together with the socket is spinning.
 	wasFull := v.reading != nil && v.reading.Full
-	ignoresClients := signs.clientsHaveWaited(shortestStall, now) && !v.isLost && !wasFull
+	ignoresClients := signs.clientsHaveWaited(shortestStall, now) && !v.isLost && !wasFull && !v.isSocketGone
 	v.isLost = (v.isSocketGone || runs) && !ignoresClients
 }
 
 func (v *lastView) repeatReading(why string, signs proxySigns, now time.Time) checks.Result {
-	last := v.reading
+	last := cmp.Or(v.reading, &checks.Result{OK: true})
 	res := checks.Result{
-		OK: last.OK, Cause: last.Cause, Detail: why, LostView: true, PID: signs.pid,
+		OK: last.OK, Cause: last.Cause, Detail: why, LostView: true, LostSocket: v.isSocketGone, PID: signs.pid,
 		OnBackups: last.OnBackups, Degraded: last.OnBackups, ClientFailures: last.ClientFailures,
 	}
 	switch {
@@ -130,11 +141,10 @@ func (v *lastView) repeatReading(why string, signs proxySigns, now time.Time) ch
 	return res
 }
 
-func describeLostView(socket string, isRefused bool) string {
-	if isRefused {
-		return fmt.Sprintf("HAProxy runs, but has lost its socket %s, as when a second HAProxy was started with the same file; "+
-			"a reload does not bring it back, so drain this node and restart HAProxy", socket)
+func describeLostView(signs *proxySigns, isSocketGone bool) string {
+	if isSocketGone {
+		return signs.socketFault.describe(signs.socket)
 	}
 	return fmt.Sprintf("HAProxy runs, but does not answer at %s, probably because other programs hold all its statistics sessions; "+
-		"find them with ss -xp, and close them or raise stats maxconn", socket)
+		"find them with ss -xp, and close them or raise stats maxconn", signs.socket)
 }

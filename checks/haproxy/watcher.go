@@ -22,6 +22,11 @@ type watcher struct {
 	// heardAt is when the last part of a shared reading arrived; nil before the first.
 	heardAt atomic.Pointer[time.Time]
 
+	// searchMu is held during a search for HAProxy's processes, so that the checks share it. It is taken before mu.
+	searchMu   sync.Mutex
+	searchedAt time.Time
+	hasFound   atomic.Bool // Some search has found a process.
+
 	// mu may be held while a silenceWatch is locked, but must not be taken by the holder of such a lock.
 	mu          sync.Mutex
 	workers     workerList
@@ -62,7 +67,29 @@ func (w *watcher) noteAnswer(check *silenceWatch, worker workerProcess) {
 // noteProgress records that a part of the answer for all checks has arrived.
 func (w *watcher) noteProgress() { w.heardAt.Store(new(time.Now())) }
 
-// knownWorkers returns the processes that have answered. The list is never changed.
+// searchForWorkers finds the workers of a HAProxy whose socket has failed at failedAt, and so cannot name them. It searches again after
+// workerSearchInterval, because a reload starts a new worker, and at once if the known workers have exited.
+func (w *watcher) searchForWorkers(failedAt time.Time) {
+	w.searchMu.Lock()
+	defer w.searchMu.Unlock()
+	isRecent := time.Since(w.searchedAt) < workerSearchInterval && w.knownWorkers().findRunning().pid != 0
+	if isRecent || w.searchedAt.After(failedAt) {
+		return
+	}
+	w.searchedAt = time.Now()
+	found := findWorkers()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, worker := range found {
+		w.workers = w.workers.with(worker)
+		w.hasFound.Store(true)
+	}
+}
+
+// hasFoundWorkers reports whether searchForWorkers is known to work on this host.
+func (w *watcher) hasFoundWorkers() bool { return w.hasFound.Load() }
+
+// knownWorkers returns the processes that have answered, or that a search has found. The list is never changed.
 func (w *watcher) knownWorkers() workerList {
 	w.mu.Lock()
 	defer w.mu.Unlock()

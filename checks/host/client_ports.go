@@ -53,23 +53,19 @@ func (c *ClientPorts) Numbers() (numbers []uint16) {
 // KeepsConnections implements checks.ClientPorts.
 func (c *ClientPorts) KeepsConnections() bool { return c.freeMoves.hasAll(c.services) }
 
-// Queue implements checks.ClientPorts. A port counts as having a listener if it has one at some VIP.
+// Queue implements checks.ClientPorts. One listener is enough, because a port that lacks one is a fault of its own.
 func (c *ClientPorts) Queue(notBefore time.Time) (waiting int, listens bool) {
 	all := c.view.Listeners(hostnet.Since(notBefore))
-	hasListener := map[uint16]bool{}
 	counted := map[sockets.Socket]bool{} // A listener at the wildcard address serves every VIP.
 	for _, port := range c.ports {
-		listeners := listenersAt(all, port)
-		hasListener[port.Number] = hasListener[port.Number] || len(listeners) > 0
-		for _, listener := range listeners {
+		for _, listener := range listenersAt(all, port) {
 			if !counted[listener] {
 				counted[listener] = true
 				waiting += listener.Unread
 			}
 		}
 	}
-	lacksListener := func(port hostnet.Port) bool { return !hasListener[port.Number] }
-	return waiting, len(c.ports) > 0 && !slices.ContainsFunc(c.ports, lacksListener)
+	return waiting, len(counted) > 0
 }
 
 func listenersAt(all *hostnet.Listeners, port hostnet.Port) (found []sockets.Socket) {
