@@ -180,6 +180,7 @@ func (s *service) updateFitness(network evidence.Summary, shared *surroundings) 
 	state.OnBackups = backups.Code != "" || (in.SiteHasLeft && state.Fitness == services.Trial)
 	state.Shift = s.shift.Progress(&s.view, !in.Announcing && !in.Victim)
 	s.colocation.Update(&state, in.Export.Overdue)
+	s.proxy.DoubtWithoutSocket(&state, in.InDrill) // A colocated group does not count that as a fault.
 	state.Retrying = s.export.Retrying
 	s.route.DescribeTerm(&state)
 	return state

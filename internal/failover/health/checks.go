@@ -124,7 +124,8 @@ func (c *Checks) Apply(event checks.Event) []string {
 	current.byProxy = event.Result.Confirmed
 	current.allServersSilent = event.Result.AllServersSilent
 	current.timedOut = event.Result.Cause == checks.CauseTimeout
-	current.noAnswer = current.timedOut || event.Result.Cause == checks.CauseRefused || event.Result.Cause == checks.CauseNetwork
+	wasRefused := event.Result.Cause == checks.CauseRefused || event.Result.Cause == checks.CauseNetwork
+	current.noAnswer = current.timedOut || wasRefused || event.Result.NoProxy
 	return current.users
 }
 

@@ -234,6 +234,11 @@ func (s *Evaluator) LacksProxy() bool {
 	return slices.ContainsFunc(s.view.Model.Members, func(id string) bool { return s.checks.byID[id].ProgramIsGone })
 }
 
+// HasLostSocket reports whether a health check finds that the service's proxy runs, but has no runtime socket that rhid can use.
+func (s *Evaluator) HasLostSocket() bool {
+	return slices.ContainsFunc(s.view.Model.Members, func(id string) bool { return s.checks.byID[id].LostSocket })
+}
+
 // MayHang reports whether a full server may be hung instead: some health check finds the server full, and no such check can rule out a
 // hang.
 func (s *Evaluator) MayHang() bool {

@@ -141,6 +141,7 @@ type Check struct {
 	ClientsFailToo bool
 	ProgramIsGone  bool
 	Indirect       bool
+	LostSocket     bool
 }
 
 // Downtime is the time in which a service's clients were not served, as this node has seen it.
@@ -168,7 +169,7 @@ func CheckOf(e checks.Event) Check {
 	c := Check{
 		State: e.State, Degraded: e.Degraded, Full: e.Full, MayHang: e.MayHang, OnBackups: e.OnBackups, Exited: e.Exited,
 		Maintenance: e.Maintenance, Detail: e.Why, ServersFailing: e.ServersFailing, ProgramIsGone: e.ProgramIsGone,
-		ClientsFailToo: e.ClientsFailToo, Indirect: e.Indirect,
+		ClientsFailToo: e.ClientsFailToo, Indirect: e.Indirect, LostSocket: e.LostSocket,
 	}
 	if e.Blind {
 		c.Blind = e.At

@@ -164,7 +164,7 @@ func (s *Script) act(verb string, a *action) {
 	case "hide-routes":
 		hosts := a.hosts()
 		a.during(func(on bool) { each(hosts, func(h *Host) { w.SetWrongSignal(h, "vip-routes", on) }) })
-	case "exit-proxy", "lose-servers", "hang-servers", "stall-health-page", "slow-proxy":
+	case "exit-proxy", "lose-socket", "lose-servers", "hang-servers", "stall-health-page", "slow-proxy":
 		s.actOnProxy(verb, a)
 	case "fail-behind-proxy":
 		s.actBehindProxy(a)
@@ -183,6 +183,8 @@ func (s *Script) actOnProxy(verb string, a *action) {
 	switch verb {
 	case "exit-proxy":
 		a.during(func(on bool) { each(hosts, func(h *Host) { w.ExitProxy(h, on) }) })
+	case "lose-socket":
+		a.during(func(on bool) { each(hosts, func(h *Host) { w.LoseSocket(h, on) }) })
 	case "lose-servers":
 		a.during(func(on bool) { each(hosts, func(h *Host) { w.LoseServers(h, keepsBackups, on) }) })
 	case "hang-servers":

@@ -88,7 +88,8 @@ func (v *VIP) isFlawless(h *Host) bool {
 	if frozen || (pinned && pin.arg != h.Name) || w.isDrained(h, v.Service) {
 		return false
 	}
-	if !w.Able(h, v.Service) || !w.HasQuorum(h) || h.BlackHoles != 0 || h.wrongSignals != 0 || h.servers.hasFault() {
+	hasProxyFault := h.servers.hasFault() || h.lacksSocket
+	if !w.Able(h, v.Service) || !w.HasQuorum(h) || h.BlackHoles != 0 || h.wrongSignals != 0 || hasProxyFault {
 		return false
 	}
 	isOutOfTouch := func(peer *Host) bool { return peer.On && !peer.interrupted() && !w.Connected(h, peer) }

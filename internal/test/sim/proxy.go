@@ -34,3 +34,13 @@ func (w *World) ExitProxy(h *Host, exits bool) {
 		}
 	})
 }
+
+// LoseSocket takes the health check's socket from a host's proxy, or gives it back.
+func (w *World) LoseSocket(h *Host, isLost bool) {
+	h.lacksSocket = isLost
+	if h.On {
+		w.driver.ChecksChanged(h)
+	}
+}
+
+func (h *Host) hasLostSocket() bool { return h.lacksSocket && h.proxy == proxyRuns }

@@ -170,6 +170,7 @@ type Host struct {
 	neverConnected    bool      // since its start
 	wrongSignals      WrongSignal
 	proxy             proxyState
+	lacksSocket       bool // Its proxy runs without the socket that the health check reads.
 	servers           proxyServers
 	proxyCheckDue     time.Time
 	sessionTimer      time.Time
