@@ -746,7 +746,8 @@ func redundancyRows() []Row {
 				Meaning: "本节点因文件描述符、内存或端口耗尽，防火墙正在重新加载，或 HAProxy 仍在服务客户端却不提供统计数据，而无法执行健康检查。该检查保持上一次的状态。",
 				Advice:  "释放告警指出的资源，或等待防火墙重新加载完成。若是 HAProxy，告警会说明如何恢复统计数据。请尽快处理，因为在此期间 rhid 看不到服务器故障。",
 			},
-			Links: []string{"how-to/firewall.md#reloads", "how-to/load-balancers.md#when-the-proxy-does-not-answer"},
+			Links:    []string{"how-to/firewall.md#reloads", "how-to/load-balancers.md#when-the-proxy-does-not-answer"},
+			Variants: []Variant{lostSocketVariant()},
 		},
 		{
 			Code: "drill-failed", Severity: Warning, Scope: OneNode, Headline: Healthy, FromDrift: false,

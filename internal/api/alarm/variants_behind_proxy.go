@@ -15,6 +15,20 @@ const CauseNoActiveServers Cause = "no-active-servers"
 // CauseClientsLost is the cause of degraded if the proxy gives clients up, and rhid has seen no fault that explains it.
 const CauseClientsLost Cause = "clients-lost"
 
+// CauseLostSocket is the cause of blind if HAProxy runs and listens, and has no runtime socket that rhid can use.
+const CauseLostSocket Cause = "lost-socket"
+
+func lostSocketVariant() Variant {
+	return Variant{
+		Cause: CauseLostSocket, Grade: GradeProblem, Command: "grep -rn 'stats socket' /etc/haproxy # on that node",
+		EnglishTitle: "HAProxy has lost rhid's socket", ChineseTitle: "HAProxy 丢失了 rhid 的套接字",
+		English: "Put the line that the alarm prints into HAProxy's `global` section, also in your configuration management, and reload " +
+			"HAProxy. Until then, rhid still replaces a dead proxy, but cannot see a server fail.",
+		Chinese: "请把告警给出的那一行加入 HAProxy 的 `global` 段（配置管理系统中也要加入），然后重新加载 HAProxy。" +
+			"在此之前，rhid 仍会替换已停止的代理，但看不到服务器故障。",
+	}
+}
+
 func behindProxyVariants() []Variant {
 	return []Variant{{
 		Cause: CauseServersFailClients, Grade: GradeProblem, Command: explainService,

@@ -233,7 +233,11 @@ func blindAlarm(all map[string]Check) []control.Alarm {
 	var blind []control.Alarm
 	for _, id := range slices.Sorted(maps.Keys(all)) {
 		if c := all[id]; !c.Blind.IsZero() {
-			blind = append(blind, control.Alarm{Code: control.AlarmBlind, What: id, Since: c.Blind, Detail: c.Detail})
+			a := control.Alarm{Code: control.AlarmBlind, What: id, Since: c.Blind, Detail: c.Detail}
+			if c.LostSocket {
+				a.Cause = alarm.CauseLostSocket
+			}
+			blind = append(blind, a)
 		}
 	}
 	slices.SortStableFunc(blind, func(a, b control.Alarm) int { return a.Since.Compare(b.Since) })
