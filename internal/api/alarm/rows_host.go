@@ -140,12 +140,14 @@ func hostRows() []Row {
 			English: Text{
 				Title:   "A notification was not delivered",
 				Meaning: "A notification could not be delivered to a receiver.",
-				Advice:  "The alarm says why the delivery failed. Check the receiver, the network path to it, and its settings.",
+				Advice: "The alarm says why the delivery failed. For a command it also names the cure, which is in its sandbox, user or path. " +
+					"For another receiver, check it, the network path to it, and its settings.",
 			},
 			Chinese: Text{
 				Title:   "通知未送达",
 				Meaning: "通知未能送达。",
-				Advice:  "告警给出了发送失败的原因。请检查接收方、通往它的网络及其配置。",
+				Advice: "告警给出了发送失败的原因。若接收方是命令，告警还会指出如何修正其沙箱、用户或路径；" +
+					"若是其他接收方，请检查它、通往它的网络及其配置。",
 			},
 		},
 		{

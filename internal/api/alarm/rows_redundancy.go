@@ -37,12 +37,14 @@ func redundancyRows() []Row {
 			English: Text{
 				Title:   "A VIP or route is out of sync",
 				Meaning: "A VIP or its route has differed from the desired state for 3 s. rhid keeps retrying.",
-				Advice:  "The alarm says whether the kernel or a router is out of sync, and why. For a router, check its session first.",
+				Advice: "The alarm says whether the kernel or a router is out of sync, and why. If the OSPF database lacks the VIP, " +
+					"check the host's prefix list. For a router, check its session first.",
 			},
 			Chinese: Text{
 				Title:   "与期望不符",
 				Meaning: "VIP 或路由与期望状态不一致已达 3 秒。",
-				Advice:  "告警指出了不一致的位置（内核或某台路由器）和原因。若是路由器，请先检查其会话。",
+				Advice: "告警指出了不一致的位置（内核或某台路由器）和原因。若 OSPF 数据库中没有该 VIP，请检查主机的前缀列表；" +
+					"若是路由器，请先检查其会话。",
 			},
 		},
 		{
