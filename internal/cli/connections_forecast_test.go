@@ -22,7 +22,8 @@ func TestDrainSaysWhatItWillReset(t *testing.T) {
 			"warning: atm: the drain will reset 20 connections on a1, because they are not kept in a move to b1\n" +
 			"warning: atm: the drain will reset 1 connection on a2, because they are not kept in a move to b1\n"},
 		"the last node goes on serving": {lost, false, ""},
-		"a whole service":               {lost, true, "warning: pos: the drain will reset 3 connections on a1, because the service is withdrawn\n"},
+		"a whole service": {lost, true, "" +
+			"warning: pos: the drain will reset 3 connections on a1, because the service is withdrawn\n"},
 	} {
 		var said strings.Builder
 		cmd := new(cobra.Command)
@@ -47,7 +48,8 @@ func TestStatusNamesTheFailbackThatWaits(t *testing.T) {
 }
 
 func TestOverviewShowsOnlyRetainedConnectionsByDefault(t *testing.T) {
-	all := []control.Service{{Name: "atm", Connections: []control.Connections{{Node: "a1", Count: 20, Retained: true}, {Node: "a2", Count: 3}}}}
+	counts := []control.Connections{{Node: "a1", Count: 20, Retained: true}, {Node: "a2", Count: 3}}
+	all := []control.Service{{Name: "atm", Connections: counts}}
 	for _, isListed := range []bool{false, true} {
 		var said strings.Builder
 		cmd := new(cobra.Command)

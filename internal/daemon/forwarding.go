@@ -74,6 +74,22 @@ func (d *Daemon) cleanUpForwarding(ctx context.Context) error {
 	return nil
 }
 
+// applyForwardingEffects tells the forwarder and the health checks what the engine has decided about kept connections.
+func (l *loop) applyForwardingEffects(effects *failover.Effects) {
+	if effects.Chains != nil {
+		l.applyChains(effects.Chains, effects.Awaited)
+	}
+	if effects.Elected || effects.Chains != nil {
+		l.d.forwarder.SetResting(l.engine.ForwardingIsAtRest())
+	}
+	if effects.Recount {
+		l.d.forwarder.Recount()
+	}
+	for service, isFree := range effects.FreeMoves {
+		l.d.freeMoves.Set(service, isFree)
+	}
+}
+
 func (l *loop) applyChains(chains retention.Chains, awaited []string) {
 	l.forwarding.desired = l.m.DesiredForwarding(chains)
 	skips := l.engine.ForwardingSkips()

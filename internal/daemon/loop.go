@@ -237,18 +237,7 @@ func (l *loop) applyEffects(effects failover.Effects, began time.Time) {
 	if effects.Elected {
 		l.pace.Decisions.Add(time.Since(began))
 	}
-	if effects.Chains != nil {
-		l.applyChains(effects.Chains, effects.Awaited)
-	}
-	if effects.Elected || effects.Chains != nil {
-		l.d.forwarder.SetResting(l.engine.ForwardingIsAtRest())
-	}
-	if effects.Recount {
-		l.d.forwarder.Recount()
-	}
-	for service, isFree := range effects.FreeMoves {
-		l.d.freeMoves.Set(service, isFree)
-	}
+	l.applyForwardingEffects(&effects)
 	l.applyProbeEffects(&effects)
 	l.applyLANEffects(&effects)
 	if effects.State != nil && l.d.cluster != nil {

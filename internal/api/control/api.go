@@ -163,7 +163,7 @@ type Service struct {
 	FailbackWaits []FailbackWait `json:"failback_waits,omitempty"` // the nodes whose fail-back would reset long-lived connections
 
 	KeepConnections bool          `json:"keep_connections,omitempty"` // the file states keep_connections: true
-	KeptBy          []string      `json:"kept_by,omitempty"`          // the nodes that would keep this node's connections if they took the service
+	KeptBy          []string      `json:"kept_by,omitempty"`          // the nodes that would keep this node's connections in a move
 	Connections     []Connections `json:"connections,omitempty"`      // of this node, and those that other nodes retain
 }
 

@@ -5,8 +5,8 @@
 //
 //   - The fitness is, from best to worst: Ready, Trial, Drained, Stuck, Out, Unknown. A node that is Drained
 //     or Stuck is elected only if no better node is left. A node that is Out or Unknown is never elected.
-//   - A hold-down keeps a recovered node at Trial, so that it does not take the service from a Ready node. It lasts for failback.delay, and by
-//     default also while the move would reset long-lived connections. With `failback: manual`, it lasts until an operator ends it.
+//   - A hold-down keeps a recovered node at Trial, so that it does not take the service from a Ready node. It lasts for failback.delay,
+//     and by default also while the move would reset long-lived connections. With `failback: manual`, only an operator ends it.
 //   - Flap damping keeps a node at Trial after repeated failures.
 //   - A limit caps the fitness while some condition holds, such as a lost session.
 //

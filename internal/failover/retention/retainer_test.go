@@ -44,9 +44,10 @@ func newFixture(stored Chains) *fixture {
 		VIPs:            []netip.Prefix{netip.MustParsePrefix("10.255.0.10/32"), netip.MustParsePrefix("10.255.0.11/32")},
 		KeepConnections: new(true), KeepConnectionsFor: limit, VIP: &config.ServiceVIP{Linger: linger},
 	}
+	service := &model.Service{Conf: conf, TunnelPeers: []string{"z", "a", "b"}}
 	f := &fixture{
 		forwarding: NewForwarding(stored),
-		v:          &view.Service{Clock: node.Clock, Node: node, Name: "atm", Model: &model.Service{Conf: conf, TunnelPeers: []string{"z", "a", "b"}}},
+		v:          &view.Service{Clock: node.Clock, Node: node, Name: "atm", Model: service},
 		in: Input{
 			Plan: &services.Decision{}, Bound: true, BindingKnown: true, ExportTimeout: 10 * time.Second,
 			Paused: func(*cluster.NodeView) bool { return false },

@@ -70,10 +70,11 @@ func TestOneObstacleIsOneWarningForTheCluster(t *testing.T) {
 }
 
 func TestHostChecksAreProblemsOnlyIfTheFileAsks(t *testing.T) {
+	const refuses = "keep_connections: false, "
 	for key, want := range map[string][]string{
-		asks:                        {"problem reverse-path a", "warning output-chain a", "warning no-keepalives a"},
-		"":                          {"warning connections-not-kept a", "warning connections-not-kept a", "info no-keepalives a"},
-		"keep_connections: false, ": nil,
+		asks:    {"problem reverse-path a", "warning output-chain a", "warning no-keepalives a"},
+		"":      {"warning connections-not-kept a", "warning connections-not-kept a", "info no-keepalives a"},
+		refuses: nil,
 	} {
 		h := Host{Model: modelOnLAN(t, "a", asks, key, "10.255.0.10/32", `"fd00:255::10/128"`, "asn: 65000", `asn: 65000, next_hop6: "fd00::1"`)}
 		r := report{node: "a"}

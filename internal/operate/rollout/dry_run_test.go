@@ -191,7 +191,9 @@ func TestOnlyServicesWithoutKeepConnectionsAreReset(t *testing.T) {
 			{Name: "stops", Paths: paths, KeepConnections: true}, {Name: "elsewhere", Paths: paths},
 		},
 	}}}
-	n.cfg = &config.Config{Services: []config.Service{{Name: "keeps", KeepConnections: new(true)}, {Name: "starts", KeepConnections: new(true)}}}
+	n.cfg = &config.Config{Services: []config.Service{
+		{Name: "keeps", KeepConnections: new(true)}, {Name: "starts", KeepConnections: new(true)},
+	}}
 	if got := describeUpdate(n); !strings.HasSuffix(got, "connections of starts, stops") {
 		t.Error(got)
 	}
