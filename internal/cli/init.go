@@ -101,7 +101,6 @@ func newInitCmd() *cobra.Command {
 	addSetupFlags(cmd, &setup, questions)
 	cmd.Flags().StringVar(&setup.Service, "service", "web", "name of the only service; --vip can name several")
 	allowOneValue(cmd, "service", "name several services in --vip instead, as in --vip atm=10.255.0.10,pos=10.255.0.20")
-	allowOneValue(cmd, "for", "for routers of another kind, run rhid config router --for KIND afterwards")
 	cmd.Flags().StringVar(&dir, "dir", ".", "`directory` for the files")
 	return cmd
 }
@@ -116,6 +115,7 @@ func addSetupFlags(cmd *cobra.Command, setup *starter.Setup, questions []*starte
 		}
 	}
 	addVendorFlag(cmd, &setup.Vendor)
+	allowOneValue(cmd, "for", "for routers of another kind, run rhid config router --for KIND afterwards")
 }
 
 // listAnswer is a flag that answers a question with a list, and may be repeated.
@@ -235,12 +235,16 @@ func printHealthChecks(p page, services []starter.Service) {
 	}
 }
 
-func printNextSteps(p page, dir string, setup *starter.Setup) {
-	ranges := strings.Join(prose.Strings(setup.Allowed()), ", ")
+func printOSPF6Warning(p page, setup *starter.Setup) {
 	if setup.LeavesOSPF6Unsigned() {
 		fmt.Fprintln(p, "\nWarning: only OSPFv2 has the key, because hosts and routers may not agree on one for OSPFv3.")
 		fmt.Fprintln(p, "See /usr/share/doc/rhid/docs/how-to/ospf.md#authentication, and --frr-version.")
 	}
+}
+
+func printNextSteps(p page, dir string, setup *starter.Setup) {
+	ranges := strings.Join(prose.Strings(setup.Allowed()), ", ")
+	printOSPF6Warning(p, setup)
 	fmt.Fprintln(p, "\nNext:\n1. Review each router's file, and load it there.")
 	if setup.UsesOSPF() {
 		if setup.Vendor == routerconf.FRR {

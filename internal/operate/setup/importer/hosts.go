@@ -6,6 +6,9 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+
+	"rhid/internal/operate/setup/starter"
+	"rhid/internal/sys/prose"
 )
 
 // identifyHosts gives each host its name and address, from the flags or else from the files.
@@ -15,14 +18,14 @@ func (c *cluster) identifyHosts() error {
 			h.address = keepalivedAddress(other.peers[0].keyword())
 		}
 	}
-	for i, n := range c.options.Nodes {
+	for i, n := range c.options.NodesAsGiven() {
 		owner := slices.IndexFunc(c.hosts, func(h *host) bool { return h.address == n.Address })
 		if i < len(c.hosts) && owner >= 0 && c.hosts[i].address != n.Address {
 			return fmt.Errorf("--node %s=%s is given for %s, but %s has that address; give the nodes in the order of the files",
 				n.Name, n.Address, c.hosts[i].source.main, c.hosts[owner].source.main)
 		}
 	}
-	for i, n := range c.options.Nodes {
+	for i, n := range c.options.NodesAsGiven() {
 		if i == len(c.hosts) {
 			c.hosts = append(c.hosts, c.hosts[0].sibling(n.Name))
 		}
@@ -59,7 +62,15 @@ func (c *cluster) completeRouters() {
 		return slices.ContainsFunc(s.vips, func(p netip.Prefix) bool { return p.Addr().Is6() })
 	})
 	for _, h := range c.hosts {
-		h.applyRouterFlags(c.options)
+		if c.format == Keepalived || c.options.UsesOSPF() { // The sessions are new, if there are any.
+			for _, r := range h.routers {
+				r.at.skip("replaced by --ospf")
+			}
+			h.routers = nil
+			h.asn = 0
+			continue
+		}
+		h.applyRouterFlags(c.options.SiteOf(h.name))
 		native := slices.ContainsFunc(h.routers, func(r *router) bool { return r.address.Is6() })
 		for _, r := range h.routers {
 			needsIPv6Session := hasIPv6 && r.address.Is4() && !r.nextHop6.IsValid()
@@ -77,7 +88,7 @@ func (c *cluster) completeRouters() {
 	}
 }
 
-func (h *host) applyRouterFlags(o Options) {
+func (h *host) applyRouterFlags(o starter.Site) {
 	if len(o.Routers) > 0 {
 		fromFile := h.routers
 		h.routers = nil
@@ -107,4 +118,72 @@ func (h *host) applyRouterFlags(o Options) {
 		r.localASN = cmp.Or(o.ASN, r.localASN)
 	}
 	h.asn = cmp.Or(o.ASN, h.asn)
+}
+
+// network completes the setup with what the files say, and returns its part of the configuration.
+func (c *cluster) network() (string, error) {
+	setup := &c.options.Setup
+	for _, h := range c.hosts {
+		setup.Adopt(starter.Node{Name: h.name, Address: h.address}, h.adopted(setup.UsesOSPF()))
+		setup.LANs = append(setup.LANs, h.lans...)
+		setup.OtherHosts = append(setup.OtherHosts, h.neighbours()...)
+	}
+	// Without all VIPs there is no list of ranges, because it would refuse those that the operator fills in.
+	if !slices.ContainsFunc(c.services, func(s *service) bool { return len(s.vips) == 0 }) {
+		for _, s := range c.services {
+			setup.VIPs = append(setup.VIPs, s.vips...)
+		}
+	}
+	return setup.Network()
+}
+
+// neighbours returns the addresses of the other machines that the host's files name.
+func (h *host) neighbours() (addresses []netip.Addr) {
+	for _, r := range h.routers {
+		addresses = append(addresses, r.address)
+	}
+	return addresses
+}
+
+func (h *host) adopted(usesOSPF bool) starter.Adopted {
+	var keys fields
+	switch {
+	case usesOSPF:
+	case h.routerID.IsValid() && h.routerID != h.address:
+		keys.set("router_id", h.routerID.String())
+	case h.address.Is6():
+		keys.set("router_id", todo("an IPv4 address as BGP router ID"))
+	}
+	out := starter.Adopted{ASN: h.asn, Keys: prose.Strings(keys)}
+	if h.vars != nil {
+		out.Keys = append(out.Keys, "vars: "+h.vars.String())
+	}
+	for _, r := range h.routers {
+		out.Sessions = append(out.Sessions, h.session(r))
+	}
+	return out
+}
+
+func (h *host) session(r *router) starter.Session {
+	var fs fields
+	if r.localASN != 0 && r.localASN != h.asn {
+		fs.set("local_asn", fmt.Sprint(r.localASN))
+	}
+	if r.source.IsValid() && r.source != h.address {
+		fs.set("source", r.source.String())
+	}
+	if r.nextHop.IsValid() && r.nextHop != cmp.Or(r.source, h.address) {
+		fs.set("next_hop", r.nextHop.String())
+	}
+	if r.nextHop6.IsValid() && r.nextHop6 != r.source {
+		fs.set("next_hop6", r.nextHop6.String())
+	}
+	if len(r.families) == 1 {
+		fs.setList("families", r.families...)
+	}
+	session := append(starter.NewSession(r.address, r.asn), prose.Strings(fs)...)
+	if r.needsNextHop6 {
+		session = append(session, starter.MissingNextHop6)
+	}
+	return append(session, prose.Strings(r.extra)...)
 }

@@ -43,6 +43,10 @@ type Options struct {
 // Result is what an import produces.
 type Result struct {
 	Config []byte
+	// WithoutTodos is Config without its list of TODOs, on which the routers' and the hosts' texts do not depend.
+	WithoutTodos []byte
+	// Setup is that of the options, completed with the nodes and the VIPs of the files.
+	Setup *starter.Setup
 	// HAProxyAdditions has the lines that HAProxy's configuration lacks.
 	HAProxyAdditions []starter.File
 	// Warnings say which faults rhid will not notice with this configuration, in one sentence each.
@@ -68,9 +72,9 @@ func Import(format string, files []string, o Options) (Result, error) {
 	}
 	for i, file := range files {
 		h := &host{source: &source{format: format, main: file}, announced: map[netip.Prefix]bool{}}
-		if i < len(o.Nodes) {
-			h.name = o.Nodes[i].Name
-			h.givenAddress = o.Nodes[i].Address
+		if nodes := o.NodesAsGiven(); i < len(nodes) {
+			h.name = nodes[i].Name
+			h.givenAddress = nodes[i].Address
 			h.configID, _, _ = strings.Cut(h.name, ".")
 		}
 		if i < len(o.ConfigIDs) {
@@ -95,8 +99,12 @@ func Import(format string, files []string, o Options) (Result, error) {
 	c.findUnusedConditions()
 	c.mergeServices()
 	c.completeRouters()
-	result := Result{HAProxyAdditions: c.proxyAdditions(), Warnings: c.unnoticedFaults()}
-	result.Config = c.write(result.Warnings)
+	network, err := c.network()
+	if err != nil {
+		return Result{}, err
+	}
+	result := Result{Setup: &c.options.Setup, HAProxyAdditions: c.proxyAdditions(), Warnings: c.unnoticedFaults()}
+	result.Config, result.WithoutTodos = c.write(network, result.Warnings)
 	return result, nil
 }
 
@@ -128,6 +136,7 @@ type host struct {
 	nextHops   []nextHop             // of ExaBGP's routes
 	announced  map[netip.Prefix]bool // the VIPs of its instances
 	vars       fields
+	lans       []netip.Prefix // the subnets of keepalived's VIPs
 
 	proxy        *haproxyFile // nil without --haproxy-config
 	givenAddress netip.Addr   // by --node

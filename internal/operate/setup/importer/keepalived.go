@@ -186,7 +186,9 @@ func (k keepalived) settings(in *instance, members, blocks []*directive) {
 
 func (k keepalived) addresses(in *instance, d *directive) {
 	for _, item := range d.items("virtual_ipaddress", "virtual_ipaddress_excluded") {
-		a := item.prefix(0).Addr() // the prefix length is that of the LAN
+		lan := item.prefix(0)
+		a := lan.Addr()
+		k.host.lans = append(k.host.lans, lan.Masked())
 		in.addVIP(item, netip.PrefixFrom(a, a.BitLen()))
 		if len(item.words) > 1 {
 			item.notef("%s is dropped: rhid binds VIPs to lo", strings.Join(item.words[1:], " "))

@@ -83,7 +83,7 @@ func TestKeepalived(t *testing.T) {
 		{"command asks the VIP", []string{tracked(`script "dig @10.255.0.10 x"`, "")}, []string{"vip: {bind: always}"}},
 		{"addresses with a prefix length", []string{
 			vrrp("unicast_src_ip 10.1.0.11/24\nunicast_peer { 10.1.0.12/24 }") + "virtual_server 10.255.0.10/32 80 {\n}\n", vrrp("priority 90"),
-		}, []string{"address: 10.1.0.11\n", "ports: [80]"}},
+		}, []string{"address: 10.1.0.11}", "ports: [80]"}},
 		{"a timeout above the interval", []string{tracked(script+"interval 2\ntimeout 5\nfall 3", "")}, []string{"check: {any: [s, s-patient]}"}},
 		{"the same with a weight", []string{tracked(script+"interval 2\ntimeout 5\nfall 3\nweight -9", "")},
 			[]string{"interval: 5s\n    timeout: 4990ms", "penalties: {s: 9}"}},
@@ -178,5 +178,23 @@ func TestVirtualServerGroupIsKeepaliveds(t *testing.T) {
 	_, err := importTexts(t, Keepalived, pair(), "virtual_server_group web {\nfwmark 1\n}\n")
 	if err == nil || !strings.Contains(err.Error(), "import the node's main file") {
 		t.Errorf("a group without an address: %v", err)
+	}
+}
+
+func TestRoomForFurtherVIPsAvoidsOtherHosts(t *testing.T) {
+	for vip, want := range map[string]string{
+		"10.255.0.10/24": "10.255.0.0/24", // a subnet of its own
+		"10.1.0.100/24":  "10.1.0.96/28",
+		"10.1.0.100":     "10.1.0.96/28",
+		"10.1.2.100/22":  "10.1.2.96/28", // The nodes are in its LAN, though not in its /24.
+		"10.1.0.9/24":    "10.1.0.8/31",  // beside the nodes
+		"10.1.0.10/24":   "10.1.0.10/32",
+		"10.1.0.250/24":  "10.1.0.248/30", // The LAN's last addresses may be routers'.
+		"10.1.0.120/25":  "10.1.0.120/30",
+	} {
+		out, err := importTexts(t, Keepalived, pair(), "vrrp_instance web {\nvirtual_ipaddress {\n"+vip+"\n}\n}\n")
+		if err != nil || !strings.Contains(out, "\nallow: ["+want+"] ") {
+			t.Errorf("%s: %v; want %s\n%s", vip, err, want, out)
+		}
 	}
 }

@@ -2,14 +2,12 @@ package importer
 
 import (
 	"bytes"
-	"cmp"
 	"fmt"
 	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
 
-	"rhid/internal/operate/setup/starter"
 	"rhid/internal/sys/prose"
 )
 
@@ -27,7 +25,8 @@ func (w *writer) block(indent string, fs fields) {
 	}
 }
 
-func (c *cluster) write(warnings []string) []byte {
+// write returns the configuration, and the same without its list of TODOs.
+func (c *cluster) write(network string, warnings []string) (text, withoutTodos []byte) {
 	w := new(writer)
 	w.commentf("Imported from %s. Use the same file on every node, and read the notes at its end.", c.format)
 	for i, h := range c.hosts {
@@ -42,16 +41,8 @@ func (c *cluster) write(warnings []string) []byte {
 		w.commentf("%s", warning)
 	}
 	c.writeTodos(w)
-	w.linef("\n# rhid rollout installs the keys from the files beside this one; rhid import --dir creates them.")
-	w.linef("cluster:\n  key_file: %s", starter.KeyFile)
-	w.linef("\nbgp:\n  asn: %s", scalar(asnText(c.hosts[0].asn, "the nodes' AS number (--asn)")))
-	if hold := c.options.Hold(); hold > 0 {
-		w.linef("  hold: %s  # for the router's control plane", duration(hold))
-	}
-	if vips := c.allVIPs(); vips != nil {
-		w.linef("\n# Nothing else is ever announced.\n%s", field{key: "allow", values: vips, isList: true})
-	}
-	c.writeNodes(w)
+	start := w.Len()
+	w.linef("\n# rhid rollout installs the keys from the files beside this one; rhid import --dir creates them.\n%s", network)
 	w.linef("\nchecks:")
 	for _, check := range c.checks {
 		w.linef("  %s:", scalar(check.name))
@@ -69,7 +60,7 @@ func (c *cluster) write(warnings []string) []byte {
 		w.linef("      %s\n      keepalived: true", field{key: "command", values: n.command, isList: true})
 	}
 	c.writeNotes(w)
-	return w.Bytes()
+	return w.Bytes(), w.Bytes()[start:]
 }
 
 func (c *cluster) writeTodos(w *writer) {
@@ -97,110 +88,6 @@ func (c *cluster) writeTodos(w *writer) {
 	}
 }
 
-// allVIPs returns the VIPs of all services, or nil if some are unknown.
-func (c *cluster) allVIPs() []string {
-	var out []string
-	for _, s := range c.services {
-		if len(s.vips) == 0 {
-			return nil
-		}
-		out = append(out, prose.Strings(s.vips)...)
-	}
-	return out
-}
-
-func asnText(asn uint32, missing string) string {
-	if asn == 0 {
-		return todo(missing)
-	}
-	return strconv.FormatUint(uint64(asn), 10)
-}
-
-func addressText(a netip.Addr, missing string) string {
-	if !a.IsValid() {
-		return todo(missing)
-	}
-	return a.String()
-}
-
-func (h *host) routerFields(r *router) fields {
-	var fs fields
-	fs.set("address", addressText(r.address, "the router's address (--router)"))
-	fs.set("asn", asnText(r.asn, "the router's AS number (--router-asn)"))
-	if r.localASN != 0 && r.localASN != h.asn {
-		fs.set("local_asn", asnText(r.localASN, ""))
-	}
-	if r.source.IsValid() && r.source != h.address {
-		fs.set("source", r.source.String())
-	}
-	if r.nextHop.IsValid() && r.nextHop != cmp.Or(r.source, h.address) {
-		fs.set("next_hop", r.nextHop.String())
-	}
-	if r.needsNextHop6 || (r.nextHop6.IsValid() && r.nextHop6 != r.source) {
-		fs.set("next_hop6", addressText(r.nextHop6, "this node's IPv6 address, or give an IPv6 --router"))
-	}
-	if len(r.families) == 1 {
-		fs.setList("families", r.families...)
-	}
-	return append(fs, r.extra...)
-}
-
-// writeNodes puts the routers into a site if they are the same for all nodes.
-func (c *cluster) writeNodes(w *writer) {
-	routers := make([][]fields, len(c.hosts))
-	shared := true
-	for i, h := range c.hosts {
-		for _, r := range h.routers {
-			fs := h.routerFields(r)
-			routers[i] = append(routers[i], fs)
-			if cmp.Or(fs.get("source"), fs.get("next_hop"), fs.get("next_hop6")) != "" { // these belong to one node
-				shared = false
-			}
-		}
-		shared = shared && slices.EqualFunc(routers[i], routers[0], fields.equal)
-	}
-	writeRouters := func(list []fields) {
-		w.linef("    routers:")
-		if c.format != Keepalived {
-			w.linef("      # These sessions stay as they are for the cutover. Afterwards add a password_file, and bfd: %s.", starter.BFD)
-		}
-		for _, fs := range list {
-			w.linef("      - %s", fs[0])
-			w.block("        ", fs[1:])
-			if c.format != Keepalived {
-				continue
-			}
-			w.linef("        password_file: %s", starter.PasswordFile)
-			if strings.HasPrefix(fs.get("address"), todo("")) { // BFD without an address would cause a second error
-				w.linef("        # bfd: %s", starter.BFD)
-			} else {
-				w.linef("        bfd: %s", starter.BFD)
-			}
-		}
-	}
-	w.linef("\nsites:\n  - name: main")
-	if shared {
-		writeRouters(routers[0])
-	}
-	w.linef("\nnodes:  # a node's name is its host name")
-	for i, h := range c.hosts {
-		w.linef("  - name: %s\n    site: main", scalar(h.name))
-		w.linef("    address: %s", scalar(addressText(h.address, fmt.Sprintf("the address of node %d (--node)", i+1))))
-		if h.asn != c.hosts[0].asn {
-			w.linef("    asn: %s", scalar(asnText(h.asn, "this node's AS number (--asn)")))
-		}
-		if (h.routerID.IsValid() && h.routerID != h.address) || h.address.Is6() {
-			w.linef("    router_id: %s", scalar(addressText(h.routerID, "an IPv4 address as BGP router ID")))
-		}
-		if h.vars != nil {
-			w.linef("    vars: %s", h.vars)
-		}
-		if !shared {
-			writeRouters(routers[i])
-		}
-	}
-}
-
 func (c *cluster) writeService(w *writer, s *service) {
 	first := s.instances[0]
 	w.linef("  - name: %s", scalar(s.name))
@@ -211,6 +98,9 @@ func (c *cluster) writeService(w *writer, s *service) {
 	w.linef("    %s", vips)
 	if slices.ContainsFunc(s.vips, func(p netip.Prefix) bool { return p.Bits() < 24 || (p.Addr().Is6() && p.Bits() < 48) }) {
 		w.linef("    short_prefixes: true")
+	}
+	if c.options.UsesOSPF() {
+		w.linef("    via: [kernel]")
 	}
 	if len(s.ports) > 0 {
 		w.linef("    ports: [%s]", strings.Join(s.ports, ", "))
@@ -229,9 +119,20 @@ func (c *cluster) writeService(w *writer, s *service) {
 	case first.withdraws && first.proxy == nil:
 		w.linef("    all_down: withdraw  # as in %s; delete it to keep the last route if the check fails on every node", c.format)
 	}
+	if c.options.KeepConnections && len(s.ports) > 0 {
+		w.linef("    keep_connections: true  # also between sites")
+	}
 	if first.bind != "" {
 		w.linef("    vip: {bind: %s}", first.bind)
 	}
+	if !c.options.UsesOSPF() {
+		writeBGPAttributes(w, first)
+	} else if first.communities != nil || first.up.localPreference > 0 {
+		first.at.notef("its communities and local preference are dropped, because OSPF has none")
+	}
+}
+
+func writeBGPAttributes(w *writer, first *instance) {
 	if first.communities != nil {
 		w.linef("    %s", field{key: "communities", values: first.communities, isList: true})
 	}

@@ -8,6 +8,7 @@ import (
 	"unicode"
 
 	"rhid/internal/config/strict"
+	"rhid/internal/operate/setup/starter"
 	"rhid/internal/sys/prose"
 )
 
@@ -112,5 +113,4 @@ func comment(text string) string {
 	}, text)
 }
 
-// todo marks a missing value. It is not a valid name, address or number, so rhid config check reports it.
-func todo(what string) string { return "TODO " + what }
+func todo(what string) string { return starter.Todo(what) }

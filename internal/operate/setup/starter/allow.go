@@ -16,6 +16,9 @@ const (
 	rangeBits6 = 64
 )
 
+// lanRoomBits limits a proposed range among other hosts to 16 addresses.
+const lanRoomBits = 4
+
 // AllowQuestion asks for the ranges that the routers accept. It must follow the other questions, whose answers it uses.
 func (s *Setup) AllowQuestion() *Question {
 	return &Question{
@@ -36,24 +39,57 @@ func (s *Setup) Allowed() []netip.Prefix {
 	return s.proposeAllow()
 }
 
-// proposeAllow returns a range around each VIP. If that range contains a node or a router, it proposes only the VIP
-// itself: such a range is a network of hosts, and a mistyped VIP there would take another host's traffic.
+// proposeAllow returns a range around each VIP.
 func (s *Setup) proposeAllow() []netip.Prefix {
 	var ranges []netip.Prefix
 	for _, vip := range s.VIPs {
-		bits := rangeBits4
-		if vip.Addr().Is6() {
-			bits = rangeBits6
-		}
-		block := netip.PrefixFrom(vip.Addr(), bits).Masked()
-		if s.hostIn(block).IsValid() {
-			block = vip
-		}
-		if !slices.Contains(ranges, block) {
+		if block := s.rangeAround(vip); !slices.Contains(ranges, block) {
 			ranges = append(ranges, block)
 		}
 	}
 	return ranges
+}
+
+// rangeAround returns the VIP's /24 or /64, unless that is a network of hosts, where a mistyped VIP would take another
+// host's traffic. There a new VIP gets no room. One that has been on that LAN gets a few addresses, because the next
+// VIP is usually its neighbour.
+func (s *Setup) rangeAround(vip netip.Prefix) netip.Prefix {
+	bits := rangeBits4
+	if vip.Addr().Is6() {
+		bits = rangeBits6
+	}
+	block := netip.PrefixFrom(vip.Addr(), min(bits, vip.Bits())).Masked()
+	lans := slices.DeleteFunc(slices.Clone(s.LANs), func(lan netip.Prefix) bool { return !lan.Overlaps(vip) })
+	if !s.hasHosts(block) && !slices.ContainsFunc(lans, s.hasHosts) {
+		return block
+	}
+	if len(lans) == 0 {
+		return vip
+	}
+	lans = append(slices.DeleteFunc(lans, netip.Prefix.IsSingleIP), block)
+	for bits := vip.Addr().BitLen() - lanRoomBits; bits < vip.Bits(); bits++ {
+		room := netip.PrefixFrom(vip.Addr(), bits).Masked()
+		if !s.hasHosts(room) && !slices.ContainsFunc(lans, func(lan netip.Prefix) bool { return mayHaveGateway(lan, room) }) {
+			return room
+		}
+	}
+	return vip
+}
+
+func (s *Setup) hasHosts(block netip.Prefix) bool {
+	return s.hostIn(block).IsValid() || slices.ContainsFunc(s.OtherHosts, block.Contains)
+}
+
+// mayHaveGateway reports whether a range has one of a LAN's first or last four addresses, which routers usually have.
+// With OSPF, no answer names the routers.
+func mayHaveGateway(lan, room netip.Prefix) bool {
+	last := lan.Addr().AsSlice()
+	for bit := lan.Bits(); bit < lan.Addr().BitLen(); bit++ {
+		last[bit/8] |= 0x80 >> (bit % 8)
+	}
+	end, _ := netip.AddrFromSlice(last)
+	bits := end.BitLen() - 2
+	return room.Overlaps(netip.PrefixFrom(lan.Masked().Addr(), bits)) || room.Overlaps(netip.PrefixFrom(end, bits))
 }
 
 // hostIn returns the address of a node or router in a range, or the zero address.
@@ -73,12 +109,19 @@ func (s *Setup) parseAllow(words []string) error {
 	if err := parseEach(s.parseRange, &ranges)(words); err != nil {
 		return err
 	}
+	if err := s.checkCovers(ranges); err != nil {
+		return err
+	}
+	s.Allow = ranges
+	return nil
+}
+
+func (s *Setup) checkCovers(ranges []netip.Prefix) error {
 	for _, vip := range s.VIPs {
-		if !slices.ContainsFunc(ranges, vip.Overlaps) {
+		if !slices.ContainsFunc(ranges, func(r netip.Prefix) bool { return r.Overlaps(vip) && r.Bits() <= vip.Bits() }) {
 			return fmt.Errorf("no range contains the VIP %s; add one that does", vip.Addr())
 		}
 	}
-	s.Allow = ranges
 	return nil
 }
 

@@ -1,7 +1,6 @@
 package starter
 
 import (
-	"bytes"
 	"crypto/rand"
 	_ "embed"
 	"encoding/base64"
@@ -67,10 +66,10 @@ func (s *Setup) Files() ([]File, error) {
 	if !plainName.MatchString(s.Service) {
 		return nil, fmt.Errorf("--service %q: use letters, digits, '.', '_' and '-'", s.Service)
 	}
+	if err := s.checkVIPs(); err != nil {
+		return nil, err
+	}
 	for _, vip := range s.VIPs {
-		if slices.Contains(s.Routers, vip.Addr()) || slices.ContainsFunc(s.Nodes, func(n Node) bool { return n.Address == vip.Addr() }) {
-			return nil, fmt.Errorf("--vip %s is the address of a node or a router; a VIP needs one of its own", vip.Addr())
-		}
 		for _, site := range s.Sites() {
 			hasRouter := slices.ContainsFunc(site.Routers, func(router netip.Addr) bool { return router.Is4() == vip.Addr().Is4() })
 			if !hasRouter && !s.UsesOSPF() {
@@ -83,33 +82,15 @@ func (s *Setup) Files() ([]File, error) {
 		return nil, err
 	}
 	s.Vendor = vendor
-	var text bytes.Buffer
-	functions := template.FuncMap{
-		"word": word, "list": list,
-		"keyFile": func() string { return KeyFile }, "passwordFile": func() string { return PasswordFile }, "bfd": func() string { return BFD },
-		"ospfPasswordFile": func() string { return ospfPasswordFile },
-	}
-	page := template.Must(template.New(ConfigName).Funcs(functions).Parse(configTemplate))
-	if err := page.Execute(&text, s); err != nil {
-		return nil, err
-	}
-	cfg, err := config.Parse(ConfigName, text.Bytes(), nil)
-	if err != nil { // not wrapped, because the positions refer to a file that the user has not seen
-		return nil, errors.New("the flags give an invalid configuration:\n" + position.ReplaceAllString(err.Error(), "  "))
-	}
-	files, err := s.FilesWith(text.String(), cfg)
+	text, err := s.render(ConfigName)
 	if err != nil {
 		return nil, err
 	}
-	more, err := s.optionalFiles(cfg)
-	return append(files, more...), err
-}
-
-// optionalFiles returns the files for OSPF and for HAProxy, if the cluster uses them.
-func (s *Setup) optionalFiles(cfg *config.Config) (files []File, err error) {
-	if s.UsesOSPF() {
-		files, err = s.ospfFiles(cfg)
+	cfg, err := config.Parse(ConfigName, []byte(text), nil)
+	if err != nil { // not wrapped, because the positions refer to a file that the user has not seen
+		return nil, errors.New("the flags give an invalid configuration:\n" + position.ReplaceAllString(err.Error(), "  "))
 	}
+	files, err := s.FilesWith(text, cfg)
 	if err != nil || !s.UsesHAProxy() {
 		return files, err
 	}
@@ -117,7 +98,20 @@ func (s *Setup) optionalFiles(cfg *config.Config) (files []File, err error) {
 	return append(files, haproxy...), err
 }
 
-// FilesWith returns a configuration with its new secrets. If cfg is nil, because the text is not valid yet, there are no routers' texts.
+// render returns the configuration, or one of the parts that its template names.
+func (s *Setup) render(name string) (string, error) {
+	functions := template.FuncMap{
+		"word": word, "list": list, "join": strings.Join,
+		"keyFile": func() string { return KeyFile }, "bfd": func() string { return BFD },
+		"ospfPasswordFile": func() string { return ospfPasswordFile },
+	}
+	var text strings.Builder
+	err := template.Must(template.New(ConfigName).Funcs(functions).Parse(configTemplate)).ExecuteTemplate(&text, name, s)
+	return text.String(), err
+}
+
+// FilesWith returns a configuration with its new secrets, and the texts for the routers and the hosts.
+// If cfg is nil, because the text is not valid yet, there are no such texts.
 func (s *Setup) FilesWith(text string, cfg *config.Config) ([]File, error) {
 	const passwordLength = 24 // 120 bits; Cisco takes 25 characters, and wants a letter first
 	password := "R" + rand.Text()[:passwordLength]
@@ -128,7 +122,11 @@ func (s *Setup) FilesWith(text string, cfg *config.Config) ([]File, error) {
 			Content: base64.StdEncoding.EncodeToString(cluster.GenerateKey()) + "\n",
 		},
 	}
-	if !strings.Contains(text, "password_file: "+PasswordFile+"\n") { // an import keeps the existing sessions
+	if s.UsesOSPF() {
+		more, err := s.ospfFiles(cfg)
+		return append(files, more...), err
+	}
+	if s.KeepsSessions() {
 		return files, nil
 	}
 	files = append(files, File{
@@ -153,7 +151,7 @@ func (s *Setup) FilesWith(text string, cfg *config.Config) ([]File, error) {
 
 var (
 	position    = regexp.MustCompile(`(?m)^rhid\.yaml:\d+:\d+: `)
-	needsQuotes = regexp.MustCompile(`(?i):|^(y|n|yes|no|on|off|true|false|null|\d[^.]*|\d*\.\d*)$`)
+	needsQuotes = regexp.MustCompile(`(?i)[: ]|^(y|n|yes|no|on|off|true|false|null|\d[^.]*|\d*\.\d*)$`)
 )
 
 // word quotes a text that YAML would read as something else.

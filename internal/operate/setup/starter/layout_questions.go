@@ -64,6 +64,11 @@ func (s *Setup) mainQuestion() *Question {
 }
 
 func (s *Setup) parseSites(words []string) error {
+	s.givenNames = nil
+	for _, word := range words {
+		name, _, _ := strings.Cut(nodeLabel.ReplaceAllString(word, "$2"), "=")
+		s.givenNames = append(s.givenNames, name)
+	}
 	return declare(words, nodeLabel, s.parseNode, &s.Nodes, func(name string, nodes []Node) {
 		s.sites = append(s.sites, Site{Name: cmp.Or(name, defaultSite), Nodes: nodes})
 	})

@@ -88,11 +88,15 @@ func (s *Setup) CanSignOSPF6() bool {
 }
 
 // ospfFiles returns a new key, the texts of the hosts and the routers, and the script that prepares a host.
+// Without cfg it returns only the key.
 func (s *Setup) ospfFiles(cfg *config.Config) ([]File, error) {
 	const randomLength = 15 // 75 bits; OSPFv2 takes 16 characters, and Cisco wants a letter first
 	key := "R" + rand.Text()[:randomLength]
 	files := []File{
 		{Name: filepath.Base(ospfPasswordFile), Purpose: "signs their OSPF packets; keep it secret", Content: key + "\n", Secret: true},
+	}
+	if cfg == nil {
+		return files, nil
 	}
 	common := routerconf.Options{Via: config.ViaKernel, Prerequisites: true, OSPFPassword: func() (string, error) { return key, nil }}
 	for _, site := range s.Sites() {

@@ -23,6 +23,10 @@ type Setup struct {
 	Ports           []uint16
 	Allow           []netip.Prefix // nil for the proposal; see Allowed
 
+	// An import cannot choose its VIPs, so they may lie among other hosts. See Allowed.
+	LANs       []netip.Prefix // the subnets on which another program has had the VIPs
+	OtherHosts []netip.Addr   // further addresses that are known to be in use
+
 	OSPF OSPF // its Daemon is empty for BGP
 
 	KeepConnections bool // also between sites, for the services that have TCP ports
@@ -32,6 +36,9 @@ type Setup struct {
 	// The answers to LayoutQuestions divide the nodes and routers into sites, and the VIPs into services.
 	sites    []Site
 	services []Service
+
+	givenNames []string           // of the nodes, in the order of the answer
+	adopted    map[string]Adopted // by the node's name
 }
 
 // Node is a load balancer.

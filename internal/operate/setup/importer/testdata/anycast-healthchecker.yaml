@@ -3,32 +3,21 @@
 # Node 2: anycast/anycast-healthchecker.conf, anycast/anycast-healthchecker.d/dns.conf
 
 # rhid rollout installs the keys from the files beside this one; rhid import --dir creates them.
-cluster:
-  key_file: /var/lib/rhid/gossip.keys
-
-bgp:
-  asn: 65010
-
-# Nothing else is ever announced.
-allow: [10.255.0.10/32, "fd00:255::53/128"]
-
+cluster: {key_file: /var/lib/rhid/gossip.keys}
+bgp: {asn: 65010}
+allow: [10.255.0.0/24, "fd00:255::/64"]    # the routers accept only VIPs within these ranges
+# These sessions stay as they are for the cutover. Afterwards add a password_file, and bfd: {interval: 300ms, multiplier: 3}.
 sites:
   - name: main
     routers:
-      # These sessions stay as they are for the cutover. Afterwards add a password_file, and bfd: {interval: 300ms, multiplier: 3}.
       - address: 10.1.0.1
         asn: 65000
         families: [ipv4]
       - address: "fd00:1::1"
         asn: 65000
-
-nodes:  # a node's name is its host name
-  - name: lb-1
-    site: main
-    address: 10.1.0.11
-  - name: lb-2
-    site: main
-    address: 10.1.0.12
+nodes:    # a node finds its entry by its host name
+  - {name: lb-1, site: main, address: 10.1.0.11}
+  - {name: lb-2, site: main, address: 10.1.0.12}
 
 checks:
   www.bank.example:

@@ -5,30 +5,19 @@
 # If the proxy is HAProxy, import again with --haproxy-config.
 
 # rhid rollout installs the keys from the files beside this one; rhid import --dir creates them.
-cluster:
-  key_file: /var/lib/rhid/gossip.keys
-
-bgp:
-  asn: 65010
-
-# Nothing else is ever announced.
-allow: [10.255.0.10/32, 10.255.0.11/32, 10.255.0.20/32]
-
+cluster: {key_file: /var/lib/rhid/gossip.keys}
+bgp: {asn: 65010}
+allow: [10.255.0.0/24]    # the routers accept only VIPs within these ranges
 sites:
   - name: main
     routers:
       - address: 10.1.0.1
         asn: 65000
         password_file: /etc/rhid/bgp.password
-        bfd: {interval: 300ms, multiplier: 3}
-
-nodes:  # a node's name is its host name
-  - name: lb-1
-    site: main
-    address: 10.1.0.11
-  - name: lb-2
-    site: main
-    address: 10.1.0.12
+        bfd: {interval: 300ms, multiplier: 3}    # suits virtual machines
+nodes:    # a node finds its entry by its host name
+  - {name: lb-1, site: main, address: 10.1.0.11}
+  - {name: lb-2, site: main, address: 10.1.0.12}
 
 checks:
   haproxy:
