@@ -118,9 +118,9 @@ func portNumbers(ports []int) (numbers []uint16) {
 	return distinctPorts(numbers)
 }
 
-// distinctPorts sorts ports in place, and returns at most maxPorts different ones.
+// distinctPorts sorts ports in place, and returns at most MaxPorts different ones.
 func distinctPorts(ports []uint16) []uint16 {
 	slices.Sort(ports)
 	ports = slices.Compact(ports)
-	return ports[:min(len(ports), maxPorts)]
+	return ports[:min(len(ports), MaxPorts)]
 }

@@ -90,9 +90,25 @@ func TestRecoveryAfterFailedCheck(t *testing.T) {
 	}
 }
 
+func portList(count int) string {
+	var ports []string
+	for i := range count {
+		ports = append(ports, fmt.Sprint(9000+i))
+	}
+	return "[" + strings.Join(ports, ", ") + "]"
+}
+
+func TestAServiceMayListManyPorts(t *testing.T) {
+	ports := portList(MaxPorts)
+	if _, err := Parse("rhid.yaml", []byte(pairText("", "", "asn: 65000", "ports: "+ports+", udp_ports: "+ports)), nil); err != nil {
+		t.Error(err)
+	}
+}
+
 func TestWrongPorts(t *testing.T) {
 	for ports, want := range map[string]string{
-		"[443, 443]": "port 443 is listed twice", "[0]": "ports[0]", "[65536]": "65535", "[1, 2, 3, 4, 5, 6, 7, 8, 9]": "has 9 ports",
+		"[443, 443]": "port 443 is listed twice", "[0]": "ports[0]", "[65536]": "65535",
+		portList(MaxPorts + 1): fmt.Sprintf("the limit is %d; list one port of each range", MaxPorts),
 	} {
 		for _, key := range []string{"ports: ", "udp_ports: "} {
 			_, err := Parse("rhid.yaml", []byte(pairText("", "", "asn: 65000", key+ports)), nil)

@@ -54,11 +54,13 @@ func (v *validator) services() {
 		"there are %d, counting each part of a per-VIP or per-family service; the gossip limit is %d", n, MaxServices)
 }
 
-// maxPorts bounds the service probes of a VIP, and its watched ports of each protocol.
-const maxPorts = 8
+// MaxPorts is how many ports of each protocol a service may list. It bounds the service probes of a VIP, and the filter of its clients.
+const MaxPorts = 63
 
 func (v *validator) ports(at strict.Path, ports []int) {
-	v.refuse(len(ports) > maxPorts, at, "has %d ports; list the %d most important ones at most", len(ports), maxPorts)
+	v.refuse(len(ports) > MaxPorts, at,
+		"has %d ports, and the limit is %d; list one port of each range that a single listener serves, or give some ports a VIP of their own",
+		len(ports), MaxPorts)
 	seen := map[int]strict.Path{}
 	for i, port := range ports {
 		unique(v, seen, at.With(i), port, "port %d is listed twice", port)

@@ -331,12 +331,29 @@ func within(prefix netip.Prefix) (p capture.Pattern) {
 func (r rule) program() capture.Pattern {
 	var body capture.Pattern
 	rest := r.ports[Port{}]
+	byLevels := map[levels][]Port{}
 	for _, port := range slices.SortedFunc(maps.Keys(r.ports), comparePorts) {
-		if r.ports[port] != rest {
-			body = append(body, equals(portWord(port), load(memPort)).Then(r.ports[port].program()...)...)
+		if l := r.ports[port]; l != rest {
+			byLevels[l] = append(byLevels[l], port)
 		}
 	}
+	for _, l := range slices.SortedFunc(maps.Keys(byLevels), func(a, b levels) int { return slices.Compare(a[:], b[:]) }) {
+		body = append(body, atPorts(byLevels[l], l.program())...)
+	}
 	return within(r.prefix).Then(append(body, rest.program()...)...)
+}
+
+// atPorts runs body for a packet of one of the ports. A port takes one instruction, so that all ports of a VIP fit into a rule.
+func atPorts(ports []Port, body capture.Pattern) capture.Pattern {
+	program := capture.Pattern{load(memPort)}
+	for i, port := range ports {
+		test := bpf.JumpIf{Cond: bpf.JumpEqual, Val: portWord(port), SkipTrue: uint8(len(ports) - 1 - i)} //nolint:gosec // below maxRuleSize
+		if i == len(ports)-1 {
+			test.SkipFalse = uint8(len(body)) //nolint:gosec // small
+		}
+		program = append(program, test)
+	}
+	return append(program, body...)
 }
 
 func comparePorts(a, b Port) int { return int(portWord(a)) - int(portWord(b)) }

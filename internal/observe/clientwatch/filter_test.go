@@ -228,3 +228,34 @@ func TestCoverIsShortAndComplete(t *testing.T) {
 		}
 	}
 }
+
+func TestABusyVIPWithManyPortsHidesNoQuietPort(t *testing.T) {
+	var ports []Port
+	demands := map[class]demand{{vip4, Port{}, opening}: {rate: 1e6}}
+	for i := range uint16(128) {
+		port := Port{Number: 9000 + i/2, UDP: i%2 == 1}
+		ports = append(ports, port)
+		if i >= 4 {
+			demands[class{vip4, port, opening}] = demand{rate: float64(int(1000) << (i % 7))}
+			demands[class{vip4, port, established}] = demand{rate: float64(int(1000) << (i % 11))}
+		}
+	}
+	table := tableOf(ports, vip4)
+	f := filter{cover: cover(table), sampling: allot(demands, table, packetBudget), salt: 1}
+	if f.sampling.rest != (levels{}) {
+		t.Errorf("the other VIPs are sampled at the levels %v", f.sampling.rest)
+	}
+	for port, isQuiet := range map[uint16]bool{9000: true, 9001: true, 9002: false, 9063: false, 80: false} {
+		accepted := 0
+		for client := range uint16(50) {
+			syn := capture.Packet{
+				Src: netip.AddrPortFrom(netip.MustParseAddr("192.0.2.1"), 40000+client), Dst: netip.AddrPortFrom(vip4.Addr(), port),
+				Protocol: unix.IPPROTO_TCP, Flags: capture.SYN,
+			}
+			accepted += min(1, run(t, f, arriving, syn))
+		}
+		if (accepted == 50) != isQuiet {
+			t.Errorf("port %d: %d of 50 flows are accepted", port, accepted)
+		}
+	}
+}

@@ -191,6 +191,10 @@ func allot(demands map[class]demand, vips vipTable, budget float64) (s sampling)
 		}
 		size := len(busy[prefix].program())
 		if size > min(room, maxRuleSize) {
+			busy[prefix].coarsen()
+			size = len(busy[prefix].program())
+		}
+		if size > min(room, maxRuleSize) {
 			break
 		}
 		room -= size
@@ -212,6 +216,19 @@ func newRule(prefix netip.Prefix, v *vip) rule {
 		}
 	}
 	return r
+}
+
+// coarsen shortens a rule by giving all its busy ports the same levels. Its quiet ports still lose no flow.
+func (r rule) coarsen() {
+	var highest levels
+	for _, l := range r.ports {
+		highest = levels{max(highest[opening], l[opening]), max(highest[established], l[established])}
+	}
+	for port, l := range r.ports {
+		if l != (levels{}) {
+			r.ports[port] = highest
+		}
+	}
 }
 
 // sharedLevels returns the levels at which the summed load of some prefixes stays within a rate, for each phase.

@@ -72,7 +72,7 @@ type Result struct {
 }
 
 // PortSet is a set of service probes: Echo, and one bit for each of Egress.Ports.
-type PortSet uint16
+type PortSet uint64
 
 // Echo stands for the ICMP echo request, which is sent only while path probes go unanswered.
 const Echo PortSet = 1
@@ -134,7 +134,7 @@ type Settings struct {
 type Egress struct {
 	Routers []netip.Addr // BGP neighbours
 	IGP     bool         // also the neighbours of a local routing daemon
-	Ports   []uint16     // TCP; at most 15
+	Ports   []uint16     // TCP; at most 63
 	Shared  bool         // several nodes may announce it, so that the source port can decide where a probe goes
 
 	// SpreadsFlows means that the routers divide the flows of a shared VIP between its announcers.

@@ -156,7 +156,7 @@ func (p *Prober) Configure(settings Settings) {
 	// The VIPs are shuffled. Each batch should sample the VIPs of every node, so that the loss of a site shows at once.
 	rand.New(rand.NewPCG(binary.BigEndian.Uint64(p.id[:]), 0)).Shuffle(len(vips), reflect.Swapper(vips))
 	p.schedule.enqueue(peers...)
-	p.schedule.vips = rotation{targets: vips}
+	p.schedule.setVIPs(vips)
 	p.schedule.peers = rotation{targets: peers}
 }
 
@@ -405,7 +405,7 @@ func (p *Prober) recordArrival(sent probe, node string) {
 // discardLosses forgets the VIPs' lost path probes when contact with a peer returns, because only their answers
 // may have been lost. If this node's own link was at fault, it forgets the lost service probes too.
 func (p *Prober) discardLosses(ownLink bool) {
-	for _, t := range p.schedule.vips.targets {
+	for _, t := range p.schedule.vips {
 		switch {
 		case ownLink && (t.result.Lost || t.result.Service.Lost != 0):
 			p.discard(t)

@@ -21,6 +21,20 @@ const (
 	MaxUrgent = fastBudget / 2
 )
 
+// A VIP with more than narrowPorts ports is wide. Wide VIPs have budgets of their own, so that they neither delay the
+// other VIPs nor multiply the probe rate. There, each narrowPorts ports count as one path probe.
+const (
+	narrowPorts      = 8
+	wideSteadyBudget = 64
+)
+
+func (t *target) isWide() bool { return len(t.ports) > narrowPorts }
+
+// cost returns what one probe of a target takes from a budget.
+func (t *target) cost() int { return len(t.paths) * t.portGroups() }
+
+func (t *target) portGroups() int { return max(1, (len(t.ports)+narrowPorts-1)/narrowPorts) }
+
 // A late tick means that the node is short of CPU time, so that answers are late too and cause
 // retries. Each late tick halves the budget of the fast rate. Urgent VIPs and peers are exempt from that.
 const (
@@ -43,7 +57,9 @@ const (
 
 // schedule chooses the targets of each tick.
 type schedule struct {
-	vips, peers rotation
+	vips        []*target
+	narrow      rotation // of the VIPs that are not wide
+	wide, peers rotation
 	reverse     rotation
 	waysOut     []*target // the tests of the host's gateway, which are outside the rotation
 	surveyed    []*target // the VIPs whose round of surveys is running
@@ -52,6 +68,8 @@ type schedule struct {
 	surprises   int       // changed results of Steady targets in this generation
 	throttle    int       // by how much the budget of the fast rate is reduced
 	nextTick    time.Time // as planned
+
+	widePortGroups int // of all wide VIPs together
 
 	nextFast, nextSteady, nextGeneration, nextSweep time.Time
 }
@@ -72,10 +90,33 @@ func (r *rotation) take(due []*target, budget int) []*target {
 		r.next = (r.next + 1) % len(r.targets)
 		if t.rate != Off && !t.queued {
 			due = append(due, t)
-			budget -= len(t.paths)
+			budget -= t.cost()
 		}
 	}
 	return due
+}
+
+func (s *schedule) setVIPs(vips []*target) {
+	s.vips = vips
+	s.narrow = rotation{}
+	s.wide = rotation{}
+	s.widePortGroups = 0
+	for _, t := range vips {
+		if t.isWide() {
+			s.wide.targets = append(s.wide.targets, t)
+			s.widePortGroups += t.portGroups()
+		} else {
+			s.narrow.targets = append(s.narrow.targets, t)
+		}
+	}
+}
+
+// ticksPerRound returns the most steady ticks that may pass between two probes of a VIP, at a node with the most routers.
+func (s *schedule) ticksPerRound(t *target) int {
+	if t.isWide() {
+		return (s.widePortGroups*maxGateways + wideSteadyBudget - 1) / wideSteadyBudget
+	}
+	return (len(s.narrow.targets)*maxGateways + steadyBudget - 1) / steadyBudget
 }
 
 func (s *schedule) enqueue(targets ...*target) {
@@ -97,18 +138,22 @@ func (s *schedule) takeQueued(due []*target) []*target {
 		return 1
 	}
 	slices.SortStableFunc(s.queue, func(a, b *target) int { return cmp.Compare(priority(a), priority(b)) })
-	for budget := fastBudget; budget > 0 && len(s.queue) > 0; s.queue = s.queue[1:] {
-		t := s.queue[0]
-		if budget <= s.throttle && priority(t) > 0 {
-			break
+	narrowBudget, wideBudget := fastBudget, fastBudget
+	s.queue = slices.DeleteFunc(s.queue, func(t *target) bool {
+		budget := &narrowBudget
+		if t.isWide() {
+			budget = &wideBudget
+		}
+		if *budget <= 0 || (*budget <= s.throttle && priority(t) > 0) {
+			return false
 		}
 		t.queued = false
-		if t.retry && !t.awaitsAnswer() { // the answer was only late
-			continue
+		if !t.retry || t.awaitsAnswer() { // Otherwise the answer was only late.
+			due = append(due, t)
+			*budget -= t.cost()
 		}
-		due = append(due, t)
-		budget -= len(t.paths)
-	}
+		return true
+	})
 	return due
 }
 
@@ -139,15 +184,15 @@ func (p *Prober) dueProbes(now time.Time, keys [][]byte) (batch []datagram, next
 		return nil, s.nextFast
 	}
 	if !s.nextTick.IsZero() && now.Sub(s.nextTick) >= stallTime {
-		for _, t := range s.vips.targets {
+		for _, t := range s.vips {
 			p.discard(t)
 		}
-		s.enqueue(s.vips.targets...)
+		s.enqueue(s.vips...)
 	}
 	s.adaptThrottle(now)
 	s.nextFast = now.Add(fastInterval)
 	if s.surprises >= sweepThreshold && !now.Before(s.nextSweep) {
-		s.enqueue(s.vips.targets...)
+		s.enqueue(s.vips...)
 		s.nextSweep = now.Add(sweepInterval)
 	}
 	if !now.Before(s.nextGeneration) {
@@ -163,7 +208,8 @@ func (p *Prober) dueProbes(now time.Time, keys [][]byte) (batch []datagram, next
 	}
 	due := s.previous[:0]
 	if !now.Before(s.nextSteady) {
-		due = s.vips.take(due, steadyBudget)
+		due = s.narrow.take(due, steadyBudget)
+		due = s.wide.take(due, wideSteadyBudget)
 		due = s.peers.take(due, peerBudget)
 		due = s.reverse.take(due, steadyBudget)
 		due = p.takeWaysOut(due, now)

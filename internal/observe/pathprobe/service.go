@@ -186,6 +186,5 @@ func (p *Prober) arrivalTimeout(t *target) time.Duration {
 	if t.shared {
 		rounds = flowsPerPath + 2
 	}
-	ticksPerRound := (len(p.schedule.vips.targets)*maxGateways + steadyBudget - 1) / steadyBudget
-	return time.Duration(rounds*ticksPerRound) * p.restInterval()
+	return time.Duration(rounds*p.schedule.ticksPerRound(t)) * p.restInterval()
 }

@@ -206,7 +206,7 @@ func (t *target) setGateways(gateways []Gateway) {
 	pools := make([]*portPool, len(t.ports)+1) // The routers share them, for the same reason as below.
 	for _, p := range t.service {
 		if p.flows != nil {
-			pools[bits.TrailingZeros16(uint16(p.probes))] = p.flows.fresh.pool
+			pools[bits.TrailingZeros64(uint64(p.probes))] = p.flows.fresh.pool
 		}
 	}
 	t.paths = nil

@@ -126,7 +126,7 @@ func (p *Prober) prepareWayOut(t *target) (hasOriginal bool) {
 func (p *Prober) chooseOriginal(t *target) {
 	candidates := p.schedule.peers.targets
 	if t.Kind == GatewayToVIP {
-		candidates = p.schedule.vips.targets
+		candidates = p.schedule.vips
 	}
 	w := t.wayOut
 	w.port = 0
