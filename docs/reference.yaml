@@ -1510,11 +1510,11 @@ services:
     # Clients use these TCP ports. The nodes send service probes (docs/reference/path-probes.md) to them, and so
     # find faults that a local health check misses, such as a firewall rule. A service without `ports` and
     # `udp_ports` is never `up` (docs/reference/path-probes.md). If the service has no VIP, they are the ports at
-    # which the other sites test the addresses of its DNS names (docs/how-to/dns.md). You may list up to 63 ports,
+    # which the other sites test the addresses of its DNS names (docs/how-to/dns.md). You may list up to 64 ports,
     # and all are probed. Each costs the active node about four SYNs a second from every other node.
     ports: [443, 8583]
     # Clients use these UDP ports. While path probes are lost, the active node watches the traffic there to decide
-    # whether the service still works. You may list up to 63.
+    # whether the service still works. You may list up to 64.
     udp_ports: [443]
     # This matters if each VIP is checked separately (docs/reference/configuration.md), by servers at `vip:PORT`.
     # With `all`, the service is up only while all its VIPs pass, and with `any` while one does. With `per-vip`,

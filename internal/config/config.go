@@ -603,12 +603,12 @@ type Service struct {
 	// Clients use these TCP ports. The nodes send [service probes](path-probes.md) to them, and so find faults that a local health
 	// check misses, such as a firewall rule. A service without `ports` and `udp_ports` is
 	// [never `up`](path-probes.md#a-service-without-ports). If the service has no VIP, they are the ports at which the other sites
-	// [test the addresses of its DNS names](../how-to/dns.md#the-addresses-are-tested). You may list up to 63 ports, and all
+	// [test the addresses of its DNS names](../how-to/dns.md#the-addresses-are-tested). You may list up to 64 ports, and all
 	// are probed. Each costs the active node about four SYNs a second from every other node.
 	Ports []int `yaml:"ports" min:"1" max:"65535"`
 
 	// Clients use these UDP ports. While path probes are lost, the active node watches the traffic there to decide whether the
-	// service still works. You may list up to 63.
+	// service still works. You may list up to 64.
 	UDPPorts []int `yaml:"udp_ports" min:"1" max:"65535"`
 
 	// This matters if each VIP is [checked separately](configuration.md#several-vips), by servers at `vip:PORT`. With `all`, the

@@ -55,7 +55,7 @@ func (v *validator) services() {
 }
 
 // MaxPorts is how many ports of each protocol a service may list. It bounds the service probes of a VIP, and the filter of its clients.
-const MaxPorts = 63
+const MaxPorts = 64
 
 func (v *validator) ports(at strict.Path, ports []int) {
 	v.refuse(len(ports) > MaxPorts, at,

@@ -18,7 +18,7 @@ import (
 const margin = 50 * time.Millisecond
 
 func someHostAnswers() Event {
-	return ProbesChanged{{VIP: atmVIP}: {Lost: true, Service: pathprobe.ServiceResult{Answered: pathprobe.Echo}}}
+	return ProbesChanged{{VIP: atmVIP}: {Lost: true, Service: pathprobe.ServiceResult{Answered: pathprobe.Echo()}}}
 }
 
 // cutOffRig was active, and has lost its peer, its session and its route.

@@ -133,7 +133,7 @@ func peerAnswers() Event {
 func probesReach(node string) Event { return ProbesChanged{{VIP: atmVIP}: {Nodes: []string{node}}} }
 
 func probesLost() Event {
-	echo := pathprobe.ServiceResult{Lost: pathprobe.Echo, Confirmed: pathprobe.Echo}
+	echo := pathprobe.ServiceResult{Lost: pathprobe.Echo(), Confirmed: pathprobe.Echo()}
 	return ProbesChanged{{VIP: atmVIP}: {Lost: true, Confirmed: true, Service: echo}}
 }
 

@@ -127,7 +127,7 @@ func (s *Analyser) mayBeSitePreference(node string) bool {
 		}
 		unheard := peer.Liveness != cluster.Alive && peer.Liveness != cluster.Left
 		disproved := peer.Service(s.view.Name).Handover == cluster.HandoverBlocked && !s.view.Node.HoldsUnverified()
-		verifiable := s.canProbe(peer, vip) || s.path(vip).KnownPorts != 0
+		verifiable := s.canProbe(peer, vip) || !s.path(vip).KnownPorts.IsEmpty()
 		if unheard || (peer.Liveness == cluster.Alive && !disproved && verifiable) {
 			return true
 		}

@@ -87,7 +87,7 @@ func (s *Analyser) describeVIP(vip netip.Prefix, successors []*cluster.NodeView)
 		ReachesSelf:    path.LeadsTo(s.self(), s.self()),
 		Lost:           path.IsLost(),
 		AtHealthyPeers: s.leadsToHealthyPeers(vip),
-		Verifiable:     (path.EverAnswered && !anyUnprobed) || path.KnownPorts != 0,
+		Verifiable:     (path.EverAnswered && !anyUnprobed) || !path.KnownPorts.IsEmpty(),
 		AwaitsClients:  len(path.Nodes) > 0 && s.view.Within(path.LostAt, timing.LossConfirm),
 		LostAt:         s.peersThatLost(vip),
 	}

@@ -10,7 +10,7 @@ import (
 )
 
 func TestLANIsInTrouble(t *testing.T) {
-	const all = port80 | pathprobe.Echo
+	all := port80.With(pathprobe.Echo())
 	served := inTurn(steady("a2"), connect("a2"))
 	vipIsLost := pathLost(pathprobe.ServiceResult{Lost: all})
 	gateway := func(result pathprobe.Result) step {

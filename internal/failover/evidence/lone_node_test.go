@@ -18,7 +18,7 @@ func routers(addresses ...string) (all []netip.Addr) {
 }
 
 func lostThrough(addresses ...string) step {
-	echo := pathprobe.ServiceResult{Lost: pathprobe.Echo, Confirmed: pathprobe.Echo}
+	echo := pathprobe.ServiceResult{Lost: pathprobe.Echo(), Confirmed: pathprobe.Echo()}
 	result := pathprobe.Result{Lost: true, Confirmed: true, Service: echo, Routers: routers(addresses...)}
 	return inTurn(probed(result), wait(timing.LossConfirm))
 }

@@ -226,7 +226,7 @@ func (s *Analyser) canProbe(peer *cluster.NodeView, vip netip.Prefix) bool {
 // Script: boot-beside-dead-peer.
 func (s *Analyser) restartSuspicionIfRouteReturns(vip netip.Prefix, result pathprobe.Result) {
 	path := s.path(vip)
-	newlyAnswered := result.Service.Answered&^path.Raw.Service.Answered != 0
+	newlyAnswered := !path.Raw.Service.Answered.Covers(result.Service.Answered)
 	if path.RouteLost() && path.PortLost() && (len(result.Nodes) > 0 || newlyAnswered) {
 		s.lossVerdicts[vip].unexplainedSince = time.Time{}
 		s.RoutesChanged()

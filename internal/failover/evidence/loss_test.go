@@ -45,7 +45,7 @@ func TestPublishedServiceProbes(t *testing.T) {
 		when("only echo", path{Service: cluster.ServiceAnswers, Unanswered: only80}, onlyEcho),
 		when("reflected", path{Reflected: true}, blip, reflected("a2", 0)),
 		when("a route from outside the cluster", path{}, blip, reflected("", -1)),
-		when("refused for now", unknown, refused(0)),
+		when("refused for now", unknown, refused(pathprobe.PortSet{})),
 		when("refused for good", path{Nodes: a2, Service: cluster.ServiceRefused, Port: 80, Unanswered: only80}, refused(port80)),
 		when("a port that never worked", unknown, portClosed("a2")),
 		when("a port that did", closed, connect("a2"), portClosed("a2")),
@@ -98,7 +98,7 @@ func TestJudgementOfALoss(t *testing.T) {
 		when("… and a port is lost", path{Nodes: []string{"a2"}, Service: cluster.ServiceLost, Port: 80},
 			local, connect("a2"), uplinkDown("a1"), portClosed("a2")),
 		when("only echo requests were lost for loss_time", suspect, local,
-			probed(pathprobe.Result{Lost: true, Service: pathprobe.ServiceResult{Confirmed: pathprobe.Echo}}), confirm),
+			probed(pathprobe.Result{Lost: true, Service: pathprobe.ServiceResult{Confirmed: pathprobe.Echo()}}), confirm),
 		when("a new firewall", innocent, local, newFirewall, outage),
 		when("… for IPv6", innocent, with(onlyIPv6), local, passes, dropped, lost),
 		when("… for IPv6, and an IPv4 VIP", suspect, local, passes, dropped, lost),
@@ -160,7 +160,7 @@ func TestLossBesideANeighbourThatReachesTheService(t *testing.T) {
 }
 
 func TestLossBehindASilentRouter(t *testing.T) {
-	const all = port80 | pathprobe.Echo
+	all := port80.With(pathprobe.Echo())
 	stall := inTurn(steady("a2"), connect("a2"), newFirewall, pathLost(pathprobe.ServiceResult{Lost: all, Confirmed: all}))
 	check(t, func(w *world) bool { return published(w).Suspect },
 		when("it forwards nothing", false, stall),

@@ -137,7 +137,7 @@ func (s *Analyser) ReachesWorkingHost() bool {
 	return s.facts.AllPaths(func(p *observed.Path) bool {
 		// No service probe may be lost, not even the echo request. A SYN proxy in front of a dead host answers for the ports, but leaves the echo
 		// request unanswered.
-		portsAnswer := !failedNodeMayAnswer && p.KnowsAllPorts() && p.PortsWork() && p.Service.Lost == 0
+		portsAnswer := !failedNodeMayAnswer && p.KnowsAllPorts() && p.PortsWork() && p.Service.Lost.IsEmpty()
 		return !p.IsLost() && (portsAnswer || slices.ContainsFunc(p.Nodes, s.SaysAble))
 	})
 }
@@ -155,7 +155,7 @@ func (s *Analyser) TakenOverUnheard() bool {
 
 // AnotherHostAnswers reports whether another host answers every service probe and echo request.
 func (s *Analyser) AnotherHostAnswers() bool {
-	answers := func(p *observed.Path) bool { return p.KnowsAllPorts() && p.PortsWork() && p.Service.Lost == 0 }
+	answers := func(p *observed.Path) bool { return p.KnowsAllPorts() && p.PortsWork() && p.Service.Lost.IsEmpty() }
 	return len(s.view.VIPs()) > 0 && s.facts.AllPaths(answers)
 }
 

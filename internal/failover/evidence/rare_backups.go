@@ -158,7 +158,7 @@ func mayReplace(c services.Candidate) bool {
 // Script: cold-start-backup.
 func (s *Analyser) silentSinceColdStart(vip netip.Prefix) bool {
 	path := s.path(vip)
-	silent := path.RouteLost() && !path.EverAnswered && path.KnownPorts == 0 && !s.facts.IsReflected(vip)
+	silent := path.RouteLost() && !path.EverAnswered && path.KnownPorts.IsEmpty() && !s.facts.IsReflected(vip)
 	if !silent || s.hasBeenBackup || !s.coldStarting() {
 		return false
 	}

@@ -121,7 +121,7 @@ func (j judge) isObsolete(peer *cluster.NodeView) bool {
 // Script: takeover-of-a-running-host.
 func (s *Analyser) hostStillAnswers(peer *cluster.NodeView) bool {
 	silent := &s.verdictOn(peer.Name).silent
-	answers := s.facts.AnyPath(func(p *observed.Path) bool { return p.Service.Answered|p.Service.Refused != 0 })
+	answers := s.facts.AnyPath(func(p *observed.Path) bool { return !p.Service.Answered.With(p.Service.Refused).IsEmpty() })
 	return !silent.lost && !silent.superseded && answers && s.view.Elapsed(peer.Since, timing.RecoveryNoticed)
 }
 
@@ -171,7 +171,7 @@ func (s *Analyser) hasRegularRoute() bool {
 // hasProbed reports whether this node's probes can tell whether a peer serves: the path probes have reached the peer before, or some port
 // has accepted a service probe before.
 func (s *Analyser) hasProbed(peer *cluster.NodeView) bool {
-	return !s.facts.Peer(peer.Name).ReachedAt.IsZero() || s.facts.AnyPath(func(p *observed.Path) bool { return p.KnownPorts != 0 })
+	return !s.facts.Peer(peer.Name).ReachedAt.IsZero() || s.facts.AnyPath(func(p *observed.Path) bool { return !p.KnownPorts.IsEmpty() })
 }
 
 // lossConfirmedAt decides whether a silent peer has stopped serving.

@@ -56,7 +56,7 @@ func TestStaleRoute(t *testing.T) {
 		when("its route is gone", stale{}, advertisedBy("a2"), withdrawn, dies("a2")),
 		when("a short loss", unconfirmed, local, blip),
 		when("a confirmed loss", confirmed, local, lost),
-		when("echo requests were lost only now", unconfirmed, local, pathLost(pathprobe.ServiceResult{Lost: pathprobe.Echo})),
+		when("echo requests were lost only now", unconfirmed, local, pathLost(pathprobe.ServiceResult{Lost: pathprobe.Echo()})),
 		when("a new firewall", unconfirmed, local, newFirewall, lost),
 		when("a lost port", confirmed, announces("a2"), connect(), dies("a2"), portClosed()),
 		when("never probed", silent("a2", stale{SiteAlive: true}), announces("a2"), dies("a2"), lost),

@@ -22,9 +22,10 @@ import (
 	"rhid/services"
 )
 
+var port80 = pathprobe.PortAt(0)
+
 const (
 	ownRouter = "10.1.1.254"
-	port80    = pathprobe.PortSet(2)
 	worstRank = 5
 
 	// The defaults of the configuration.
@@ -333,9 +334,9 @@ func pathLost(service pathprobe.ServiceResult) step {
 
 func blip(w *world) { probed(pathprobe.Result{Lost: true})(w) }
 func lost(w *world) {
-	pathLost(pathprobe.ServiceResult{Lost: pathprobe.Echo, Confirmed: pathprobe.Echo})(w)
+	pathLost(pathprobe.ServiceResult{Lost: pathprobe.Echo(), Confirmed: pathprobe.Echo()})(w)
 }
-func onlyEcho(w *world) { pathLost(pathprobe.ServiceResult{Answered: pathprobe.Echo})(w) }
+func onlyEcho(w *world) { pathLost(pathprobe.ServiceResult{Answered: pathprobe.Echo()})(w) }
 func returned(w *world) { pathLost(pathprobe.ServiceResult{Returned: true})(w) }
 
 // outage is a loss that has lasted for long enough to act.

@@ -115,7 +115,7 @@ func (s *Facts) ForgetPaths() {
 		path.EverAnswered = false
 		path.PassedInSite = false
 		path.EchoPassed = false
-		path.KnownPorts = 0
+		path.KnownPorts = pathprobe.PortSet{}
 		path.forgotten = true
 		path.apply(path.Raw)
 		for _, name := range path.Nodes {

@@ -143,7 +143,7 @@ func (n *Network) haveAllPeersGoneSilent() bool {
 
 // recordServiceReplies notes whether anything comes back for the service probes of a VIP, which shows that this node's link works.
 func (n *Network) recordServiceReplies(vip netip.Prefix, service pathprobe.ServiceResult) {
-	if service.Answered|service.Refused|service.Proxied != 0 || service.Returned {
+	if !service.Answered.With(service.Refused).With(service.Proxied).IsEmpty() || service.Returned {
 		n.replyingVIPs[vip] = true
 	} else {
 		delete(n.replyingVIPs, vip)

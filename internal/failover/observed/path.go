@@ -48,8 +48,8 @@ func (p *Path) apply(result pathprobe.Result) {
 	p.Raw = result
 	p.Result = result
 	if p.portsDistrusted {
-		p.Service.Proxied |= result.Service.Answered &^ pathprobe.Echo
-		p.Service.Answered &= pathprobe.Echo
+		p.Service.Proxied = p.Service.Proxied.With(result.Service.Answered.Without(pathprobe.Echo()))
+		p.Service.Answered = p.Service.Answered.Within(pathprobe.Echo())
 	}
 	if len(result.Nodes) > 0 {
 		p.EverAnswered = true
@@ -57,7 +57,7 @@ func (p *Path) apply(result pathprobe.Result) {
 	}
 	echoPasses := len(p.Ports) == 0 && p.Confirmed && (p.Responds() || p.Service.Returned)
 	p.EchoPassed = len(result.Nodes) == 0 && (p.EchoPassed || echoPasses)
-	p.KnownPorts = (p.KnownPorts | p.Service.Answered) &^ (pathprobe.Echo | p.Service.Proxied)
+	p.KnownPorts = p.KnownPorts.With(p.Service.Answered).Without(p.Service.Proxied.With(pathprobe.Echo()))
 }
 
 // DistrustPorts sets whether the ports' answers are treated as the answers of a SYN proxy, which prove nothing. This is the only way in
@@ -75,7 +75,7 @@ func (p *Path) setPorts(ports []uint16) {
 		return
 	}
 	p.Ports = ports
-	p.KnownPorts = 0
+	p.KnownPorts = pathprobe.PortSet{}
 	p.EchoPassed = false
 	p.Service = pathprobe.ServiceResult{}
 	p.Raw.Service = pathprobe.ServiceResult{}
@@ -84,7 +84,7 @@ func (p *Path) setPorts(ports []uint16) {
 }
 
 // PortLost reports whether a port has stopped accepting connections.
-func (p *Path) PortLost() bool { return p.Service.Lost&p.KnownPorts != 0 }
+func (p *Path) PortLost() bool { return p.Service.Lost.Overlaps(p.KnownPorts) }
 
 // Responds decides whether the VIP works although its path probes may be lost.
 //
@@ -94,7 +94,7 @@ func (p *Path) PortLost() bool { return p.Service.Lost&p.KnownPorts != 0 }
 // Without this rule, a firewall that drops only path probes would move the service and block drains.
 //
 // Script: probe-filter.
-func (p *Path) Responds() bool { return p.Service.Answered != 0 && !p.PortLost() }
+func (p *Path) Responds() bool { return !p.Service.Answered.IsEmpty() && !p.PortLost() }
 
 // RouteLost reports whether the path probes are lost, and no service probe contradicts them.
 func (p *Path) RouteLost() bool { return p.Lost && !p.Responds() && !p.Service.Returned }
@@ -105,11 +105,11 @@ func (p *Path) IsLost() bool { return p.RouteLost() || p.PortLost() }
 // RouteLossConfirmed reports whether the route has been lost for loss_time. Both the path probes and the echo requests must have been lost
 // for that long. The path probes alone prove nothing, because a filter against probes may have dropped them since long before the fault.
 func (p *Path) RouteLossConfirmed() bool {
-	return p.RouteLost() && p.Confirmed && p.Service.Confirmed&pathprobe.Echo != 0
+	return p.RouteLost() && p.Confirmed && p.Service.Confirmed.Overlaps(pathprobe.Echo())
 }
 
 // PortLossConfirmed reports whether a port has been lost for loss_time.
-func (p *Path) PortLossConfirmed() bool { return p.Service.Confirmed&p.KnownPorts != 0 }
+func (p *Path) PortLossConfirmed() bool { return p.Service.Confirmed.Overlaps(p.KnownPorts) }
 
 // KnowsAllPorts reports whether the service has ports, and each has accepted a service probe at some time.
 func (p *Path) KnowsAllPorts() bool {
@@ -118,7 +118,7 @@ func (p *Path) KnowsAllPorts() bool {
 
 // PortsWork reports whether every port that has accepted a service probe before still accepts them. It is true for a VIP without such
 // ports.
-func (p *Path) PortsWork() bool { return p.Service.Answered&p.KnownPorts == p.KnownPorts }
+func (p *Path) PortsWork() bool { return p.Service.Answered.Covers(p.KnownPorts) }
 
 // LeadsTo reports whether the routers deliver this node's probes to a node. The argument `self` is this node's name.
 func (p *Path) LeadsTo(node, self string) bool {
@@ -127,7 +127,7 @@ func (p *Path) LeadsTo(node, self string) bool {
 
 // Report returns the facts that this node gossips about the VIP. Package evidence adds its conclusions.
 func (p *Path) Report(vip netip.Prefix) cluster.Path {
-	report := cluster.Path{VIP: vip, Nodes: p.Nodes, Proxied: p.Service.Proxied != 0}
+	report := cluster.Path{VIP: vip, Nodes: p.Nodes, Proxied: !p.Service.Proxied.IsEmpty()}
 	report.Service, report.Port = p.serviceState()
 	report.Survey = cluster.FlowSurvey{Port: p.Flows.Port, Measured: p.Flows.Measured, LostPercent: p.Flows.Percent}
 	switch p.Flows.Link {
@@ -138,13 +138,13 @@ func (p *Path) Report(vip netip.Prefix) cluster.Path {
 	case pathprobe.LinkUntested:
 	}
 	if report.Service != "" {
-		report.Unanswered = (pathprobe.AllPorts(len(p.Ports)) &^ p.Service.Answered).Numbers(p.Ports)
+		report.Unanswered = pathprobe.AllPorts(len(p.Ports)).Without(p.Service.Answered).Numbers(p.Ports)
 	}
-	lostPorts := p.Service.Lost & p.KnownPorts
-	anyAnswer := len(p.Nodes) > 0 || p.Service.Answered != 0
-	if lostPorts != 0 && anyAnswer {
+	lostPorts := p.Service.Lost.Within(p.KnownPorts)
+	anyAnswer := len(p.Nodes) > 0 || !p.Service.Answered.IsEmpty()
+	if !lostPorts.IsEmpty() && anyAnswer {
 		report.LostPorts = lostPorts.Numbers(p.Ports)
-		report.Closed = lostPorts&p.Service.Refused != 0 && p.Service.Answered&p.KnownPorts != 0
+		report.Closed = lostPorts.Overlaps(p.Service.Refused) && p.Service.Answered.Overlaps(p.KnownPorts)
 	}
 	return report
 }
@@ -154,10 +154,10 @@ func (p *Path) serviceState() (cluster.ServiceProbe, uint16) {
 	all := pathprobe.AllPorts(len(p.Ports))
 	switch {
 	case p.PortLost():
-		return cluster.ServiceLost, (p.Service.Lost & p.KnownPorts).First(p.Ports)
-	case p.Service.Refused&p.Service.Confirmed != 0:
+		return cluster.ServiceLost, p.Service.Lost.Within(p.KnownPorts).First(p.Ports)
+	case p.Service.Refused.Overlaps(p.Service.Confirmed):
 		return cluster.ServiceRefused, p.Service.Refused.First(p.Ports)
-	case all != 0 && p.Service.Answered&all == all:
+	case !all.IsEmpty() && p.Service.Answered.Covers(all):
 		return cluster.ServiceVerified, 0
 	case p.Responds():
 		return cluster.ServiceAnswers, 0

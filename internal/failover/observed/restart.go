@@ -97,7 +97,7 @@ func (s *Facts) LearnPortHistory(elected bool) {
 				continue
 			}
 			if theirs.Service == cluster.ServiceVerified || (theirs.PortsPassed && !path.forgotten) {
-				path.KnownPorts = pathprobe.AllPorts(len(path.Ports)) &^ path.Service.Proxied
+				path.KnownPorts = pathprobe.AllPorts(len(path.Ports)).Without(path.Service.Proxied)
 			}
 		}
 	}

@@ -150,7 +150,7 @@ func TestLossOfSomePacketsIsNotConfirmed(t *testing.T) {
 			a.SetRates(map[netip.Prefix]Rate{testVIP: Fast})
 			for range 10000 {
 				a.run(fastInterval, b)
-				if result := a.Collect()[Target{VIP: testVIP}]; result.Service.Confirmed != 0 {
+				if result := a.Collect()[Target{VIP: testVIP}]; !result.Service.Confirmed.IsEmpty() {
 					t.Fatalf("%s, shared %v: %+v", name, shared, result)
 				}
 			}

@@ -71,35 +71,6 @@ type Result struct {
 	Troubles *Troubles
 }
 
-// PortSet is a set of service probes: Echo, and one bit for each of Egress.Ports.
-type PortSet uint64
-
-// Echo stands for the ICMP echo request, which is sent only while path probes go unanswered.
-const Echo PortSet = 1
-
-// AllPorts returns the set of the first count TCP ports.
-func AllPorts(count int) PortSet { return (1<<count - 1) << 1 }
-
-// First returns the first TCP port of the set, or 0.
-func (s PortSet) First(ports []uint16) uint16 {
-	for i, port := range ports {
-		if s&(2<<i) != 0 {
-			return port
-		}
-	}
-	return 0
-}
-
-// Numbers returns the TCP ports of the set.
-func (s PortSet) Numbers(ports []uint16) (numbers []uint16) {
-	for i, port := range ports {
-		if s&(2<<i) != 0 {
-			numbers = append(numbers, port)
-		}
-	}
-	return numbers
-}
-
 // ServiceResult is the outcome of the service probes of a VIP.
 type ServiceResult struct {
 	Answered  PortSet // by another host, through some router
@@ -134,7 +105,7 @@ type Settings struct {
 type Egress struct {
 	Routers []netip.Addr // BGP neighbours
 	IGP     bool         // also the neighbours of a local routing daemon
-	Ports   []uint16     // TCP; at most 63
+	Ports   []uint16     // TCP; at most 64
 	Shared  bool         // several nodes may announce it, so that the source port can decide where a probe goes
 
 	// SpreadsFlows means that the routers divide the flows of a shared VIP between its announcers.

@@ -294,7 +294,7 @@ func (p *Prober) appendProbes(batch []datagram, t *target, now time.Time) []data
 			batch = p.appendRepeatedRequest(batch, t, path)
 			continue
 		}
-		if t.isRouter() || path.probes != 0 {
+		if t.isRouter() || !path.probes.IsEmpty() {
 			batch = p.appendRequest(batch, t, path)
 			continue
 		}
@@ -387,7 +387,7 @@ func (p *Prober) recordArrival(sent probe, node string) {
 	if t.Kind == ToVIP && node != anyProxy {
 		p.egress.noteAnswer(t.group, sent.path.gateway)
 	}
-	if t.Kind == ToVIP && sent.path.probes == 0 {
+	if t.Kind == ToVIP && sent.path.probes.IsEmpty() {
 		// What the previous node answered says nothing about this one.
 		changed = t.forgetServiceProbes(sent.path.gateway, previous != "" && previous != node) || changed
 		if previous != node && len(t.ports) > 0 {
@@ -407,7 +407,7 @@ func (p *Prober) recordArrival(sent probe, node string) {
 func (p *Prober) discardLosses(ownLink bool) {
 	for _, t := range p.schedule.vips {
 		switch {
-		case ownLink && (t.result.Lost || t.result.Service.Lost != 0):
+		case ownLink && (t.result.Lost || !t.result.Service.Lost.IsEmpty()):
 			p.discard(t)
 		case t.result.Lost:
 			forget(t.paths)
@@ -427,7 +427,7 @@ func (p *Prober) updateResult(t *target) {
 		return
 	}
 	routeChanged := !sameRoute && (t.result.Lost || t.result.Nodes != nil)
-	serviceFailed := result.Service.Lost&t.result.Service.Answered != 0
+	serviceFailed := result.Service.Lost.Overlaps(t.result.Service.Answered)
 	if t.rate == Steady && (routeChanged || serviceFailed) {
 		p.schedule.surprises++
 	}

@@ -15,7 +15,7 @@ import (
 	"rhid/internal/sys/probemark"
 )
 
-const https, iso8583 PortSet = 2, 4
+var https, iso8583 = PortAt(0), PortAt(1)
 
 // newServiceProber returns a node whose service probes a server answers as the map says. Port 0 is the echo request.
 func newServiceProber(answers map[uint16]PacketKind) *node {
@@ -42,7 +42,7 @@ func TestServiceResultFollowsThePorts(t *testing.T) {
 	a := newServiceProber(answers)
 	b := newNode("b", "key", Off)
 	a.run(time.Second, b)
-	a.expectService(t, "at rest, without echo requests", ServiceResult{Answered: https | iso8583})
+	a.expectService(t, "at rest, without echo requests", ServiceResult{Answered: AllPorts(2)})
 	delete(answers, 443)
 	a.run(1500*time.Millisecond, b)
 	a.expectService(t, "a blip", ServiceResult{Answered: iso8583, Lost: https})
@@ -53,7 +53,7 @@ func TestServiceResultFollowsThePorts(t *testing.T) {
 	a.expectService(t, "no listener", ServiceResult{Answered: iso8583, Lost: https, Confirmed: https, Refused: https})
 	answers[443] = Accept
 	a.run(time.Second, nil)
-	a.expectService(t, "path probes are filtered", ServiceResult{Answered: Echo | https | iso8583})
+	a.expectService(t, "path probes are filtered", ServiceResult{Answered: AllPorts(2).With(Echo())})
 }
 
 func TestEveryAcceptedServiceProbeIsAborted(t *testing.T) {
@@ -91,7 +91,7 @@ func TestForgedAnswersToServiceProbesChangeNothing(t *testing.T) {
 		a.DeliverService(guessed)
 		a.DeliverService(foreign)
 	}
-	a.expectService(t, "forged answers", ServiceResult{Lost: https | iso8583, Confirmed: https | iso8583})
+	a.expectService(t, "forged answers", ServiceResult{Lost: AllPorts(2), Confirmed: AllPorts(2)})
 }
 
 func TestSYNProxyProvesNothing(t *testing.T) {
@@ -105,7 +105,7 @@ func TestSYNProxyProvesNothing(t *testing.T) {
 	answers[8583] = Proxy
 	a.run(3*time.Second, nil)
 	a.expect(t, "a black hole behind it", lost)
-	a.expectService(t, "a black hole behind it", ServiceResult{Proxied: https | iso8583, Lost: Echo, Confirmed: Echo})
+	a.expectService(t, "a black hole behind it", ServiceResult{Proxied: AllPorts(2), Lost: Echo(), Confirmed: Echo()})
 }
 
 func TestReceivedFollowsTheProbesOfOtherNodes(t *testing.T) {

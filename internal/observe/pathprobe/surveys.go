@@ -208,7 +208,7 @@ func (s *surveyState) store(result FlowLoss, now time.Time) {
 	}
 	s.result = result
 	s.round = nil
-	s.suspected = 0
+	s.suspected = PortSet{}
 	s.notBefore = now.Add(surveyInterval)
 	if s.requested == 0 && !result.isLossy() {
 		s.result = FlowLoss{}
@@ -221,7 +221,7 @@ func (s *surveyState) store(result FlowLoss, now time.Time) {
 func (t *target) summariseFlows(lost PortSet) FlowLoss {
 	result := t.surveys.result
 	for _, p := range t.service {
-		if p.flows != nil && p.flows.fresh.areLost() && lost&p.probes != 0 {
+		if p.flows != nil && p.flows.fresh.areLost() && lost.Overlaps(p.probes) {
 			result.Port = p.probes.First(t.ports)
 			result.Measured = true
 			result.Percent = 100

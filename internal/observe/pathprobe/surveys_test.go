@@ -70,7 +70,7 @@ func TestSurveyFindsTheShareAndThePlace(t *testing.T) {
 				if flows := got.Flows; flows.Port != 443 || flows.Percent < 35 || flows.Percent > 65 || flows.Link != c.want {
 					t.Fatalf("the survey has found %+v, want about 50 %% and link %d", flows, c.want)
 				}
-				if got.Service.Confirmed != 0 {
+				if !got.Service.Confirmed.IsEmpty() {
 					t.Fatalf("the port counts as lost: %+v", got)
 				}
 			}

@@ -2,7 +2,6 @@ package pathprobe
 
 import (
 	"cmp"
-	"math/bits"
 	"net/netip"
 	"slices"
 	"time"
@@ -175,7 +174,7 @@ func forget(paths []*path) {
 // forgetServiceProbes drops the results of the echo requests. If ports is true, it also drops those of the TCP probes through gateway.
 func (t *target) forgetServiceProbes(gateway Gateway, ports bool) (changed bool) {
 	for _, p := range t.service {
-		if p.probes == Echo || (ports && p.gateway == gateway) {
+		if p.probes.echo || (ports && p.gateway == gateway) {
 			changed = changed || p.lost || p.node != ""
 			p.forget()
 		}
@@ -198,29 +197,30 @@ func (t *target) setGateways(gateways []Gateway) {
 			return old[i]
 		}
 		p := &path{gateway: gateway, probes: probes}
-		if probes > Echo {
+		if probes.ports != 0 {
 			p.flows = &flowSet{shared: t.shared}
 		}
 		return p
 	}
-	pools := make([]*portPool, len(t.ports)+1) // The routers share them, for the same reason as below.
+	pools := make([]*portPool, len(t.ports)) // The routers share them, for the same reason as below.
 	for _, p := range t.service {
 		if p.flows != nil {
-			pools[bits.TrailingZeros64(uint64(p.probes))] = p.flows.fresh.pool
+			pools[p.probes.firstIndex()] = p.flows.fresh.pool
 		}
 	}
 	t.paths = nil
 	t.service = nil
 	var firstPort uint16 = probemark.FirstPort
 	for _, gateway := range gateways {
-		t.paths = append(t.paths, keep(gateway, 0))
-		for i := 0; t.Kind == ToVIP && i <= len(t.ports); i++ {
-			p := keep(gateway, 1<<i)
-			if p.flows != nil {
-				pools[i] = cmp.Or(pools[i], new(portPool))
-				p.flows.fresh.pool = pools[i]
-				p.flows.firstPort = firstPort
-			}
+		t.paths = append(t.paths, keep(gateway, PortSet{}))
+		if t.Kind == ToVIP {
+			t.service = append(t.service, keep(gateway, Echo()))
+		}
+		for i := range t.ports {
+			p := keep(gateway, PortAt(i))
+			pools[i] = cmp.Or(pools[i], new(portPool))
+			p.flows.fresh.pool = pools[i]
+			p.flows.firstPort = firstPort
 			t.service = append(t.service, p)
 		}
 		firstPort += flowsPerPath // the routers may share a source address, and lead to one server
@@ -236,12 +236,12 @@ func (t *target) probedPaths(yield func(*path) bool) {
 	}
 	doubted := !slices.ContainsFunc(t.paths, func(p *path) bool { return !p.waiting || p.sent-p.answered < doubtThreshold })
 	for _, p := range t.service {
-		if p.probes == Echo && doubted && !p.waiting && p.node == "" {
+		if p.probes.echo && doubted && !p.waiting && p.node == "" {
 			p.sent += doubtThreshold
 			p.waiting = true
 			p.firstSent = t.paths[0].firstSent
 		}
-		if (p.probes != Echo || doubted) && t.turns.includes(p) && !yield(p) {
+		if (!p.probes.echo || doubted) && t.turns.includes(p) && !yield(p) {
 			return
 		}
 	}
@@ -297,24 +297,24 @@ func (t *target) summariseService(self string) ServiceResult {
 		confirmed := p.confirmed || (p.flows != nil && p.flows.fresh.confirmed)
 		switch {
 		case lost:
-			service.Lost |= p.probes
+			service.Lost = service.Lost.With(p.probes)
 		case p.answeredBy(anyServer):
-			service.Answered |= p.probes
+			service.Answered = service.Answered.With(p.probes)
 		case p.answeredBy(anyProxy):
-			service.Proxied |= p.probes
+			service.Proxied = service.Proxied.With(p.probes)
 		}
 		if !lost {
-			notLost |= p.probes
+			notLost = notLost.With(p.probes)
 		} else if p.refused {
-			service.Refused |= p.probes
+			service.Refused = service.Refused.With(p.probes)
 		}
 		if !confirmed {
-			notConfirmed |= p.probes
+			notConfirmed = notConfirmed.With(p.probes)
 		}
 	}
-	service.Lost &^= notLost
-	service.Confirmed = service.Lost &^ notConfirmed
-	service.Refused &= service.Lost
-	service.Proxied &^= service.Answered
+	service.Lost = service.Lost.Without(notLost)
+	service.Confirmed = service.Lost.Without(notConfirmed)
+	service.Refused = service.Refused.Within(service.Lost)
+	service.Proxied = service.Proxied.Without(service.Answered)
 	return service
 }

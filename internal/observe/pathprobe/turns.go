@@ -26,7 +26,7 @@ type turns struct {
 
 // includes reports whether the latest probes take a path.
 func (t *turns) includes(p *path) bool {
-	return !t.taken || p == t.path || (p.probes != 0 && p.gateway == t.router)
+	return !t.taken || p == t.path || (!p.probes.IsEmpty() && p.gateway == t.router)
 }
 
 // choosePaths runs before each probe of a target. atRest is false for a retry, a sweep and the fast rate.
@@ -56,7 +56,7 @@ func (t *target) routersAgree() bool {
 		return false
 	}
 	differs := func(p *path) bool { return p.waiting || p.node == "" || p.node != t.paths[0].node }
-	isUnproven := func(p *path) bool { return p.probes != Echo && (p.waiting || p.node == "" || p.node == anyProxy) }
+	isUnproven := func(p *path) bool { return !p.probes.echo && (p.waiting || p.node == "" || p.node == anyProxy) }
 	return !slices.ContainsFunc(t.paths, differs) && !slices.ContainsFunc(t.service, isUnproven)
 }
 
@@ -65,11 +65,11 @@ func (t *target) routersAgree() bool {
 func (t *target) shareLosses() {
 	all := slices.Concat(t.paths, t.service)
 	for _, probed := range all {
-		if !t.turns.includes(probed) || !probed.waiting || probed.probes == Echo {
+		if !t.turns.includes(probed) || !probed.waiting || probed.probes.echo {
 			continue
 		}
 		for _, skipped := range all {
-			isAlike := skipped.probes == probed.probes || skipped.probes == 0
+			isAlike := skipped.probes == probed.probes || skipped.probes.IsEmpty()
 			if isAlike && !t.turns.includes(skipped) && !skipped.waiting {
 				skipped.recordProbe(probed.sentAt)
 			}

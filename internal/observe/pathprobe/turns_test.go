@@ -61,8 +61,8 @@ func TestTurnsDoNotDelayAnOutage(t *testing.T) {
 	}{
 		"the path is lost":             {cutOff, func(r Result) bool { return r.Lost }},
 		"the path's loss is confirmed": {cutOff, func(r Result) bool { return r.Confirmed }},
-		"the port is lost":             {func(n *routedNode) { n.server = nil }, func(r Result) bool { return r.Service.Lost != 0 }},
-		"the port's loss is confirmed": {func(n *routedNode) { n.server = nil }, func(r Result) bool { return r.Service.Confirmed != 0 }},
+		"the port is lost":             {func(n *routedNode) { n.server = nil }, func(r Result) bool { return !r.Service.Lost.IsEmpty() }},
+		"the port's loss is confirmed": {func(n *routedNode) { n.server = nil }, func(r Result) bool { return !r.Service.Confirmed.IsEmpty() }},
 	} {
 		var took []time.Duration
 		for routers := 1; routers <= 3; routers++ {
@@ -92,7 +92,7 @@ func TestLossThroughOneRouterIsNoLoss(t *testing.T) {
 func TestLossOfThePathProbesAloneIsNoticed(t *testing.T) {
 	n := newRoutedNode(2)
 	n.run(pathProbeInterval+n.settings.LossTime+steadyInterval, nil)
-	if result := n.vipResult(); !result.Confirmed || result.Service.Lost&^Echo != 0 {
+	if result := n.vipResult(); !result.Confirmed || !Echo().Covers(result.Service.Lost) {
 		t.Errorf("the result is %+v", result)
 	}
 }

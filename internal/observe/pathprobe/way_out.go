@@ -154,7 +154,7 @@ func (t *target) answeredPort(self string) uint16 {
 		return 0
 	}
 	for _, p := range t.service {
-		if p.probes != Echo && (p.node == anyServer || p.node == self) {
+		if !p.probes.echo && (p.node == anyServer || p.node == self) {
 			return p.probes.First(t.ports)
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-const mostPorts = 63
+const mostPorts = 64
 
 func manyPorts() (ports []uint16) {
 	for port := range uint16(mostPorts) {

@@ -27,8 +27,6 @@ const (
 	synProxy = `nft 'table inet proxy {
 		chain raw { type filter hook prerouting priority raw; %s tcp dport 9100 tcp flags syn notrack; }
 		chain input { type filter hook input priority -1; tcp dport 9100 ct state invalid,untracked synproxy mss 1460 wscale 7; }; }'`
-
-	port9100 pathprobe.PortSet = 2
 )
 
 // bareProber probes a VIP of lb1 from lb2 at the fast rate, without a daemon.
@@ -100,9 +98,9 @@ func TestServiceProbesReuseTheirSourcePorts(t *testing.T) {
 	shell(router, "ip route add 10.255.0.10 via 10.1.0.1; "+statefulRouter)
 	router.Sysctl("net.ipv4.conf.all.send_redirects", "0")
 	router.Sysctl("net.ipv4.conf.br0.send_redirects", "0")
-	answered := func(r pathprobe.ServiceResult) bool { return r.Answered&port9100 != 0 }
-	lost := func(r pathprobe.ServiceResult) bool { return r.Lost&port9100 != 0 }
-	confirmed := func(r pathprobe.ServiceResult) bool { return r.Confirmed&port9100 != 0 }
+	answered := func(r pathprobe.ServiceResult) bool { return r.Answered.Overlaps(pathprobe.PortAt(0)) }
+	lost := func(r pathprobe.ServiceResult) bool { return r.Lost.Overlaps(pathprobe.PortAt(0)) }
+	confirmed := func(r pathprobe.ServiceResult) bool { return r.Confirmed.Overlaps(pathprobe.PortAt(0)) }
 	for _, shared := range []bool{false, true} {
 		shell(server, "nft flush ruleset; "+statefulHost)
 		p, stop := startBareProber(t, l.Node("lb2"), shared)
@@ -126,7 +124,9 @@ func TestServiceProbesReuseTheirSourcePorts(t *testing.T) {
 		server.Must("nft", "flush chain inet state service")
 		p.wait("a loss, although established connections pass", confirmed)
 		shell(server, "nft flush ruleset; "+fmt.Sprintf(synProxy, ""))
-		p.wait("a proxy", func(r pathprobe.ServiceResult) bool { return r.Proxied == port9100 && !answered(r) && !lost(r) })
+		p.wait("a proxy", func(r pathprobe.ServiceResult) bool {
+			return r.Proxied == pathprobe.PortAt(0) && !answered(r) && !lost(r)
+		})
 		stop()
 	}
 }
