@@ -28,6 +28,8 @@ type check struct {
 	patient *timing
 	// isImplicit is set if the original has no such check, and the import has added it because a service needs a check.
 	isImplicit bool
+	// onlyWarns is set if the check runs for its alarm, and its failure must not move the service.
+	onlyWarns bool
 	// script is the command of a keepalived script, followed by the text of its file if that is at hand.
 	script string
 	// mayStopKeepalived says that the check runs a script, which could do more than report its result.
@@ -112,7 +114,7 @@ func (in *instance) commandCheck(at *directive, name, text string) *check {
 func (c *check) exec(argv ...string) {
 	c.fields.set("type", "exec")
 	c.fields.setList("command", argv...)
-	c.at.notef("runs as the unprivileged user of rhid-exec.service, on a read-only file system")
+	c.at.actionf("runs as the unprivileged user of rhid-exec.service, on a read-only file system; make sure that it works so")
 }
 
 var addressLike = regexp.MustCompile(`[0-9]+(\.[0-9]+){3}|[0-9A-Fa-f]*(:[0-9A-Fa-f]*){2,}`)
@@ -143,7 +145,7 @@ func (c *check) process(argv []string) bool {
 	switch strings.Join(append([]string{path.Base(argv[0])}, options...), " ") {
 	case "killall -0", "killall -s 0", "pidof", "pidof -s", "pgrep -x", "pkill -0 -x": // these match the whole name, as the process check does
 	case "pgrep", "pkill -0":
-		c.at.notef("the process check needs the program's whole name, where this command also matched a part of it")
+		c.at.actionf("the process check needs the program's whole name, where this command also matched a part of it; compare the names")
 	default:
 		return false
 	}

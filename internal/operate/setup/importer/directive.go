@@ -34,6 +34,7 @@ type directive struct {
 	children []*directive
 	used     bool
 	notes    []string // why it is not translated, or how the translation differs
+	actions  []string // what the operator must do about it
 
 	overridden bool // the first note says that a later directive replaces this one
 }
@@ -60,6 +61,13 @@ func (d *directive) use() *directive {
 func (d *directive) notef(format string, args ...any) {
 	if d != nil {
 		d.notes = append(d.notes, fmt.Sprintf(format, args...))
+	}
+}
+
+// actionf records what the operator must do about d before going live. Unlike a TODO, it leaves the output valid.
+func (d *directive) actionf(format string, args ...any) {
+	if d != nil {
+		d.actions = append(d.actions, fmt.Sprintf(format, args...))
 	}
 }
 

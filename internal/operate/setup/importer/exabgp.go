@@ -232,7 +232,7 @@ func (r *router) session(n *directive) {
 	if password := n.take("md5", "md5-password"); password != nil {
 		file := "/etc/rhid/bgp-" + entityName(r.address.String()) + ".password"
 		r.extra.set("password_file", file)
-		password.notef("write the password to %s, with mode 0600", file)
+		password.actionf("write the password to %s, with mode 0600", file)
 	}
 	incoming := n.take("incoming-ttl")
 	outgoing := n.take("outgoing-ttl")

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	"rhid/internal/operate/setup/starter"
 )
@@ -39,7 +40,8 @@ func (c *cluster) readProxyFiles() error {
 func (f *haproxyFile) socket() (path string, exists bool) {
 	for _, d := range f.global.all("stats") {
 		address, _ := parseHAProxyAddress(d.arg(2))
-		isUsable := strings.HasPrefix(address.socket, "/") && !hasUnsetVariable(address.socket) && !hiddenPath.MatchString(address.socket)
+		isUsable := strings.HasPrefix(address.socket, "/") && !hasUnsetVariable(address.socket) && !hiddenPath.MatchString(address.socket) &&
+			utf8.ValidString(address.socket)
 		if d.arg(1) == "socket" && isUsable && isOpenToRhid(d) {
 			return address.socket, true
 		}
@@ -88,14 +90,24 @@ func (f *haproxyFile) missingLines() (lines []string) {
 	return lines
 }
 
+// additions returns all that the configuration lacks, or "".
+func (f *haproxyFile) additions() string {
+	lines := f.missingLines()
+	if lines == nil {
+		return f.missingListeners()
+	}
+	return "\n# For rhid's health checks. Install the package rhid first, which creates the user.\nglobal\n    " +
+		strings.Join(lines, "\n    ") + "\n" + f.missingListeners()
+}
+
 // proxyAdditions returns one file for all nodes if they lack the same lines, and else one for each node that lacks any.
 // HAProxy allows a second global section, so such a file can be appended as it is.
 func (c *cluster) proxyAdditions() (files []starter.File) {
-	var missing [][]string
+	var missing []string
 	for _, proxy := range c.proxies {
-		missing = append(missing, proxy.missingLines())
+		missing = append(missing, proxy.additions())
 	}
-	areAlike := len(slices.CompactFunc(slices.Clone(missing), slices.Equal)) == 1
+	areAlike := len(slices.Compact(slices.Clone(missing))) == 1
 	for i, lines := range missing {
 		name := additionsName + ".cfg"
 		where := "every node"
@@ -103,14 +115,10 @@ func (c *cluster) proxyAdditions() (files []starter.File) {
 			name = fmt.Sprintf("%s-%s.cfg", additionsName, entityName(c.hosts[i].name))
 			where = comment(c.hosts[i].name)
 		}
-		if lines == nil || (areAlike && i > 0) {
+		if lines == "" || (areAlike && i > 0) {
 			continue
 		}
-		files = append(files, starter.File{
-			Name: name, Purpose: "append it to haproxy.cfg on " + where,
-			Content: "\n# For rhid's health checks. Install the package rhid first, which creates the user.\nglobal\n    " +
-				strings.Join(lines, "\n    ") + "\n",
-		})
+		files = append(files, starter.File{Name: name, Purpose: "append it to haproxy.cfg on " + where, Content: lines})
 	}
 	return files
 }
@@ -121,7 +129,7 @@ func (in *instance) noteMissingKeepalives() {
 	for _, frontend := range in.proxy.frontends {
 		hasKeepalives := slices.ContainsFunc(frontend.lines("option"), sendsKeepalives) && frontend.setting("clitcpka-idle") != nil
 		if !hasKeepalives && frontend.setting("mode").arg(1) != "http" {
-			in.host.proxy.notef(frontend.directive, "add the lines \"option clitcpka\" and \"clitcpka-idle 60s\", "+
+			in.host.proxy.actionf(frontend.directive, "add the lines \"option clitcpka\" and \"clitcpka-idle 60s\", "+
 				"so that a drain does not wait for clients that have gone")
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"rhid/internal/config"
 	"rhid/internal/sys/prose"
 )
 
@@ -24,12 +25,12 @@ type vipGroup struct {
 
 // groupVIPs divides an instance's VIPs, because rhid expects each port of a service at each of its VIPs.
 // Without HAProxy's file they stay together.
-func (f *haproxyFile) groupVIPs(vips []netip.Prefix) (groups []vipGroup) {
+func (f *haproxyFile) groupVIPs(vips []netip.Prefix, devices []string) (groups []vipGroup) {
 	if f == nil {
 		return []vipGroup{{vips: vips}}
 	}
 	for _, vip := range vips {
-		routes := f.routesOf(vip.Addr())
+		routes := f.routesOf(vip.Addr(), devices...)
 		var ports []int
 		for _, route := range routes {
 			ports = append(ports, route.port)
@@ -59,6 +60,7 @@ func (in *instance) useProxy(routes []haproxyRoute) {
 	if in.host.proxy == nil {
 		return
 	}
+	all := routes
 	routes = in.takePorts(routes)
 	routes = slices.DeleteFunc(routes, func(route haproxyRoute) bool { return len(route.backends) == 0 })
 	if len(routes) == 0 {
@@ -91,6 +93,7 @@ func (in *instance) useProxy(routes []haproxyRoute) {
 	}
 	in.proxy = p
 	in.checks = append(in.checks, p.check)
+	in.watchCertificates(all)
 }
 
 // takePorts sets the instance's ports, and returns their routes. If there are too many, each frontend and each backend
@@ -105,16 +108,21 @@ func (in *instance) takePorts(routes []haproxyRoute) []haproxyRoute {
 			}
 		}
 	}
+	isListed := map[int]bool{}
+	for _, port := range in.ports {
+		isListed[port] = true
+	}
 	for _, route := range routes {
-		if len(in.ports) >= probedPorts && !slices.Contains(in.ports, route.port) {
-			in.at.notef("HAProxy has more ports for it than the %d that a service may list; keep the most important ones", probedPorts)
-			break
+		if !isListed[route.port] {
+			isListed[route.port] = true
+			in.ports = append(in.ports, route.port)
 		}
-		in.addPort(route.port)
 	}
-	if len(in.ports) <= probedPorts {
-		slices.Sort(in.ports)
+	if len(in.ports) > config.MaxPorts {
+		reportExcessPorts(in.at, in.ports[config.MaxPorts:])
+		in.ports = in.ports[:config.MaxPorts]
 	}
+	slices.Sort(in.ports)
 	return slices.DeleteFunc(slices.Clone(routes), func(route haproxyRoute) bool { return !slices.Contains(in.ports, route.port) })
 }
 

@@ -88,7 +88,7 @@ func (f *haproxyFile) addListeners(frontend *haproxySection, bind *directive, te
 	case hasUnsetVariable(text):
 		reportUnsetVariable(bind, text)
 	case strings.HasPrefix(text, "quic"):
-		f.notef(bind, "QUIC is left out; to have its clients counted, add the port to the service's udp_ports")
+		f.actionf(bind, "QUIC is left out; to have its clients counted, add the port to the service's udp_ports")
 	default:
 		bind.todof("%.60q is not an IP address with a port, so the import cannot tell whether it is a VIP; "+
 			"write the address in a copy of the file, and import again", text)
@@ -111,13 +111,26 @@ func (l *haproxyListener) hasOption(option string) bool {
 	return slices.Contains(l.bind.words[2:], option)
 }
 
+// isOnTheWay reports whether a listener takes the clients that arrive on some devices. Otherwise it tells the operator.
+func (f *haproxyFile) isOnTheWay(l *haproxyListener, devices []string) bool {
+	for i := 2; i+1 < len(l.bind.words); i++ {
+		option, name := l.bind.words[i], l.bind.words[i+1]
+		if option == "namespace" || (option == "interface" && !slices.Contains(devices, name)) {
+			f.actionf(l.bind, "is left out, because it listens only on the %s %.60s; if the VIP's clients arrive there, "+
+				"add its port to the service", option, name)
+			return false
+		}
+	}
+	return true
+}
+
 // listenersAt returns the listener of each port of an address, in the order of the ports. As in the kernel, a listener
 // for that address takes the clients from a wildcard.
-func (f *haproxyFile) listenersAt(ip netip.Addr) []haproxyListener {
+func (f *haproxyFile) listenersAt(ip netip.Addr, devices []string) []haproxyListener {
 	var found []haproxyListener
 	isExact := map[int]bool{} // by port
 	for _, l := range f.listeners {
-		if l.accepts(ip) {
+		if l.accepts(ip) && f.isOnTheWay(&l, devices) {
 			found = append(found, l)
 			isExact[l.port] = isExact[l.port] || l.ip == ip
 		}

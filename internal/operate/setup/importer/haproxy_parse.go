@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"unicode/utf8"
 )
 
 // This file reads HAProxy's configuration into sections (HAProxy configuration manual, chapter 2). It keeps only the
@@ -38,6 +39,9 @@ type haproxyFile struct {
 	listeners []haproxyListener
 	remarks   []*directive // for the notes at the end of the output
 	hasRemark map[string]bool
+
+	certificates      []certificate // those that have a check
+	hasDefaultBackend bool          // Some defaults section names a backend.
 }
 
 // haproxySection is a frontend, backend, listen or defaults section. The lines are its directive's children.
@@ -78,15 +82,21 @@ type haproxyParser struct {
 	defaults []*haproxySection // in the order of the files
 }
 
-// readHAProxy reads a file with the directory conf.d beside it, as RHEL's unit does, or else all files of a directory.
+// includedDirectories are where the units of RHEL and of kolla have further files, beside the main one.
+const includedDirectories = "conf.d services.d"
+
+// readHAProxy reads a file or all files of a directory, and then the included directories there.
 func readHAProxy(path string, lookupEnv func(string) (string, bool)) (*haproxyFile, error) {
 	f := &haproxyFile{source: &source{format: haproxyFormat, main: path}, hasRemark: map[string]bool{}}
 	f.global = f.source.directive(place{path, 1}, "global")
 	p := &haproxyParser{haproxyFile: f, variables: haproxyVariables{lookupEnv: lookupEnv, set: map[string]*string{}}}
-	files := append([]string{path}, haproxyFilesIn(filepath.Join(filepath.Dir(path), "conf.d"))...)
+	files := []string{path}
+	dir := filepath.Dir(path)
 	if info, err := os.Stat(path); err == nil && info.IsDir() {
-		files = append(haproxyFilesIn(path), haproxyFilesIn(filepath.Join(path, "conf.d"))...)
+		files = haproxyFilesIn(path)
+		dir = path
 	}
+	files = append(files, f.includedFiles(dir)...)
 	for _, file := range files {
 		if err := cmp.Or(p.file(file), f.source.err); err != nil {
 			return nil, err
@@ -95,8 +105,23 @@ func readHAProxy(path string, lookupEnv func(string) (string, bool)) (*haproxyFi
 	if len(f.frontends) == 0 {
 		return nil, fmt.Errorf("%s: no frontend or listen section found; is it a configuration of HAProxy?", path)
 	}
+	f.hasDefaultBackend = slices.ContainsFunc(p.defaults, func(s *haproxySection) bool { return s.all("default_backend") != nil })
 	f.findListeners()
 	return f, f.source.err
+}
+
+// includedFiles returns the files in the included directories. It tells the operator of any other directory that looks like one.
+func (f *haproxyFile) includedFiles(dir string) (files []string) {
+	entries, _ := os.ReadDir(dir)
+	for _, entry := range entries {
+		path := filepath.Join(dir, entry.Name())
+		if isOneOf(entry.Name(), includedDirectories) {
+			files = append(files, haproxyFilesIn(path)...)
+		} else if strings.HasSuffix(path, ".d") && haproxyFilesIn(path) != nil {
+			f.actionf(f.global, "the files in %s are not read; if HAProxy loads them, copy them into conf.d, and import again", path)
+		}
+	}
+	return files
 }
 
 // haproxyFilesIn returns the files that HAProxy loads from a directory, which need not exist.
@@ -139,7 +164,13 @@ func (p *haproxyParser) line(l line) error {
 	if err != nil {
 		return err
 	}
+	if err := p.variables.expandAddress(words, p.source); err != nil {
+		return l.errorf("%v", err)
+	}
 	d := p.source.directive(l.place, words...)
+	if isOneOf(keyword, haproxySections, "bind default_backend") {
+		d.checkQuotes()
+	}
 	if isConditional {
 		return p.conditions.follow(d, &p.variables)
 	}
@@ -194,6 +225,8 @@ func (p *haproxyParser) beginSection(d *directive) error {
 		return nil
 	case s.name() == "":
 		return d.errorf("%s: the section has no name; write one after the keyword", d.keyword())
+	case !utf8.ValidString(s.name()):
+		d.failf(notUTF8)
 	case hasUnsetVariable(s.name()):
 		reportUnsetVariable(d, s.name())
 	}
@@ -211,6 +244,11 @@ func (f *haproxyFile) notef(d *directive, format string, args ...any) {
 	f.addRemark(&directive{place: d.place, words: d.words, used: true, notes: []string{fmt.Sprintf(format, args...)}})
 }
 
+// actionf records what the operator must do about a line or a section.
+func (f *haproxyFile) actionf(d *directive, format string, args ...any) {
+	f.addRemark(&directive{place: d.place, words: d.words, used: true, actions: []string{fmt.Sprintf(format, args...)}})
+}
+
 // leaveOut records why a section is not translated.
 func (f *haproxyFile) leaveOut(s *haproxySection, why string) {
 	f.addRemark(&directive{place: s.place, words: s.words, notes: []string{fmt.Sprintf("%.60s %s", s.name(), why)}})
@@ -218,7 +256,7 @@ func (f *haproxyFile) leaveOut(s *haproxySection, why string) {
 
 // addRemark drops the repetitions that come from further ports, VIPs and nodes.
 func (f *haproxyFile) addRemark(remark *directive) {
-	if key := remark.place.String() + remark.notes[0]; !f.hasRemark[key] {
+	if key := fmt.Sprint(remark.place, remark.notes, remark.actions); !f.hasRemark[key] {
 		f.hasRemark[key] = true
 		f.remarks = append(f.remarks, remark)
 	}

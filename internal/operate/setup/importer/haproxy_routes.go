@@ -14,16 +14,19 @@ type haproxyRoute struct {
 	port     int
 	frontend *haproxySection
 	backends []*haproxySection // in the order of the rules; empty if HAProxy answers by itself
+	binds    []*directive      // the port's own line, and those of this HAProxy to which its servers lead back
 }
 
 // routesOf returns the routes of a VIP in the order of their ports. It leaves out the ports that are not for clients.
-func (f *haproxyFile) routesOf(vip netip.Addr) (routes []haproxyRoute) {
-	for _, l := range f.listenersAt(vip) {
+// The clients arrive on one of the devices.
+func (f *haproxyFile) routesOf(vip netip.Addr, devices ...string) (routes []haproxyRoute) {
+	for _, l := range f.listenersAt(vip, devices) {
 		if l.frontend.isOnlyForOperators() {
 			f.leaveOut(l.frontend, "has no servers, and is taken for a page of statistics or of health")
 			continue
 		}
-		reached := f.follow(haproxyClient{haproxyListener: &l, destination: vip}, map[*haproxySection]bool{})
+		var binds []*directive
+		reached := f.follow(haproxyClient{haproxyListener: &l, destination: vip}, map[*haproxySection]bool{}, &binds)
 		backends := slices.DeleteFunc(slices.Clone(reached), func(b *haproxySection) bool { return !f.isWorthChecking(b) })
 		answersItself := l.frontend.answersItself() || slices.ContainsFunc(reached, (*haproxySection).answersItself)
 		if len(backends) == 0 && !answersItself {
@@ -31,16 +34,17 @@ func (f *haproxyFile) routesOf(vip netip.Addr) (routes []haproxyRoute) {
 			continue
 		}
 		if l.ip == vip && !l.hasOption("transparent") {
-			f.notef(l.bind, "a standby can bind the VIP only with the sysctl ip_nonlocal_bind; keep that, or add transparent to this line")
+			f.actionf(l.bind, "a standby can bind the VIP only with the sysctl ip_nonlocal_bind; keep that, or add transparent to this line")
 		}
-		routes = append(routes, haproxyRoute{port: l.port, frontend: l.frontend, backends: backends})
+		routes = append(routes, haproxyRoute{port: l.port, frontend: l.frontend, backends: backends, binds: binds})
 	}
 	return routes
 }
 
 // follow returns the backends that a client may reach. A backend that only leads back to this HAProxy, as for routing
-// by SNI, stands for the backends behind it.
-func (f *haproxyFile) follow(client haproxyClient, seen map[*haproxySection]bool) (reached []*haproxySection) {
+// by SNI, stands for the backends behind it. Each bind line on the way is added to binds.
+func (f *haproxyFile) follow(client haproxyClient, seen map[*haproxySection]bool, binds *[]*directive) (reached []*haproxySection) {
+	*binds = append(*binds, client.bind)
 	for _, backend := range f.choose(client) {
 		if seen[backend] {
 			continue
@@ -52,7 +56,7 @@ func (f *haproxyFile) follow(client haproxyClient, seen map[*haproxySection]bool
 			continue
 		}
 		for _, server := range servers {
-			reached = append(reached, f.follow(haproxyClient{haproxyListener: f.localListener(server)}, seen)...)
+			reached = append(reached, f.follow(haproxyClient{haproxyListener: f.localListener(server)}, seen, binds)...)
 		}
 	}
 	return reached
@@ -135,11 +139,14 @@ func (f *haproxyFile) isWorthChecking(b *haproxySection) bool {
 	case b.isDisabled() || !slices.ContainsFunc(servers, isInUse):
 		f.leaveOut(b, "is disabled, or all its servers are")
 		return false
+	case b.isForHAProxyItself():
+		f.leaveOut(b, "has SPOE agents or log servers, which no client reaches")
+		return false
 	case b.isSample():
 		f.leaveOut(b, "is the sample that comes with RHEL's package")
 		return false
 	case !slices.ContainsFunc(servers, isChecked):
-		f.notef(b.directive, "%.60s has no health checks, so rhid notices dead servers only when clients fail, and never on a standby; "+
+		f.actionf(b.directive, "%.60s has no health checks, so rhid notices dead servers only when clients fail, and never on a standby; "+
 			"add check to its server lines", b.name())
 	}
 	return true
@@ -161,6 +168,27 @@ func (s *haproxySection) serverHas(server *directive, on, off string) (isOn bool
 		}
 	}
 	return isOn
+}
+
+// isForHAProxyItself reports whether a backend's servers take HAProxy's own messages. Before HAProxy 3.1, a backend of
+// SPOE agents has the mode tcp, and only its check shows what it is.
+func (s *haproxySection) isForHAProxyItself() bool {
+	checksAgents := func(option *directive) bool { return option.arg(1) == "spop-check" }
+	return isOneOf(s.setting("mode").arg(1), "spop log") || slices.ContainsFunc(s.lines("option"), checksAgents)
+}
+
+// serverAddresses returns the IP addresses in all server lines.
+func (f *haproxyFile) serverAddresses() (addresses []netip.Addr) {
+	for _, backend := range f.backends {
+		for _, server := range backend.all("server") {
+			if address, _ := parseHAProxyAddress(server.arg(2)); address.ip.IsValid() {
+				addresses = append(addresses, address.ip)
+			} else if ip, err := netip.ParseAddr(server.arg(2)); err == nil {
+				addresses = append(addresses, ip)
+			}
+		}
+	}
+	return addresses
 }
 
 // isSample reports whether a backend is an unchanged one from the haproxy.cfg of RHEL and Fedora.

@@ -5,12 +5,14 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
 
+	"rhid/checks"
 	"rhid/internal/config/strict"
 	"rhid/internal/operate/setup/starter"
 )
@@ -42,6 +44,63 @@ func importWithHAProxy(t *testing.T, keepalived string, texts ...string) (Result
 	}
 	writeFile(t, "a.conf", keepalived)
 	return Import(Keepalived, []string{"a.conf", "a.conf"}, o)
+}
+
+// frontends returns some frontends, each with a port and a backend of its own.
+func frontends(count int) (text string) {
+	for i := range count {
+		text += fmt.Sprintf("frontend f%d\nbind :%d\ndefault_backend b%[1]d\nbackend b%[1]d\nserver s 10.9.1.1:1 check\n", i, 9000+i)
+	}
+	return text
+}
+
+func TestEachCertificateGetsACheckThatOnlyWarns(t *testing.T) {
+	const text = "listen www\nbind :443 ssl crt /etc/www.pem crt '/etc/my certs/'\nbind :8443 ssl crt /etc/www.pem\nbind 127.0.0.1:19443\n" +
+		"server s 10.9.1.1:1 check\nlisten sni\nbind :444\nserver s abns@in\n" +
+		"listen inner\nbind abns@in ssl crt /etc/inner.pem\nserver s 10.9.1.1:1 check\n" +
+		"listen elsewhere\nbind 10.1.0.11:445 ssl crt /etc/other.pem\nserver s 10.9.1.1:1 check\n"
+	first, err := importWithHAProxy(t, vrrp(""), text)
+	if err != nil {
+		t.Fatal(err)
+	}
+	additions := first.HAProxyAdditions[0].Content
+	want := []string{
+		"bind 127.0.0.1:19444 ssl crt /etc/www.pem", `bind 127.0.0.1:19445 ssl crt "/etc/my certs/"`, "bind 127.0.0.1:19446 ssl crt /etc/inner.pem",
+	}
+	if diff := cmp.Diff(want, regexp.MustCompile(`bind .*`).FindAllString(additions, -1)); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
+	}
+	again, err := importWithHAProxy(t, vrrp(""), text+additions)
+	if err != nil || again.HAProxyAdditions != nil {
+		t.Errorf("a second import: %v, %v", err, again.HAProxyAdditions)
+	}
+	for _, result := range []Result{first, again} {
+		out := unwrap(string(result.Config))
+		const check = "check: {all: [haproxy-web, {any: [certificate-www, certificate-my-certs, certificate-inner, always-passes]}]}"
+		if !strings.Contains(out, check) || !strings.Contains(out, "/etc/my certs/ has several certificates") {
+			t.Errorf("want %s:\n%s", check, out)
+		}
+		cfg := load(t, out, "lb-1")
+		prober, err := cfg.Checks["always-passes"].Options.Prober(checks.Target{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := prober.Probe(t.Context()); !got.OK || cfg.Written.Warnings != nil {
+			t.Errorf("always-passes gives %+v; the warnings are %v", got, cfg.Written.Warnings)
+		}
+	}
+}
+
+func TestNotesBeginWithWhatToDoAndAreWrapped(t *testing.T) {
+	result, err := importWithHAProxy(t, vrrp("virtual_router_id 1\nnotify /bin/tell"), sampleOfHAProxy(t, "debian.cfg"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, notes, _ := strings.Cut(string(result.Config), "keepalived: true\n\n")
+	order := regexp.MustCompile(`(?s)^# Do this before you go live:\n# - HAProxy lacks.*notify: runs as.*\n# Not translated:.*virtual_router_id`)
+	if !order.MatchString(notes) || regexp.MustCompile(`.{101}`).MatchString(notes) {
+		t.Error(notes)
+	}
 }
 
 func TestHAProxyRoutes(t *testing.T) {
@@ -87,7 +146,14 @@ func TestHAProxyRoutes(t *testing.T) {
 		"quotes and comments": {
 			text: frontend("description the bank's\nbind ':80'#:81\n#bind :82\ndefault_backend \"b\" # it's b"), want: "80:b",
 		},
-		"variables":            {text: "global\npresetenv V 10.255.0.10\n" + toA(`bind "$V:${P-80}","${V}:${PORT}"`), want: "80:a 443:a"},
+		"variables":           {text: "global\npresetenv V 10.255.0.10\n" + toA(`bind "$V:${P-80}","${V}:${PORT}"`), want: "80:a 443:a"},
+		"unquoted variables":  {text: "global\nsetenv V 10.255.0.10\n" + toA("bind ${V}:80,$V:${PORT}"), want: "80:a 443:a"},
+		"an unquoted unknown": {text: toA("bind $VIP:80"), todo: "a variable that the file does not set"},
+		"agents and logs": {
+			text: toA("bind :80\nuse_backend %[req.hdr(host)]") + "backend x\nmode spop\nserver s 10.9.1.1:1 check\n" +
+				"backend y\noption spop-check\nserver s 10.9.1.1:1 check\nbackend z\nmode log\nserver s udp@10.9.1.1:514",
+			want: "80:b,c,a",
+		},
 		"an unknown variable":  {text: toA(`bind "${VIP}:80"`), todo: "a variable that the file does not set"},
 		"a condition holds":    {text: conditional(`streq("$SITE",bj) && (defined(PORT) || defined(X))`), want: "80:a"},
 		"a condition fails":    {text: conditional(`!defined(SITE)`), want: "81:a"},
@@ -151,8 +217,21 @@ func TestImportWithHAProxy(t *testing.T) {
 			"vips: [10.255.0.20/32]\n    ports: [9100]", "vips: [10.255.0.10/32]\n    ports: [80, 9100]",
 		}},
 		"a long range": {vrrp(""), []string{webAndATM + "listen wide\nbind :1000-3000\nserver s 10.9.1.1 check"}, []string{
-			"ports: [80, 1000, 1001, 1002, 1003, 1004, 1005, 9100]", "no 1006", "more ports",
+			"TODO does not watch 1062, 1063", "ports: [80, 1000, 1001, ", " 1060, 1061, 9100]",
 		}},
+		"twelve frontends": {vrrp(""), []string{frontends(12)}, []string{" 9010, 9011]", `"b11:9011"`}},
+		"the most ports":   {vrrp(""), []string{frontends(64)}, []string{" 9062, 9063]", `"b63:9063"`}},
+		"interfaces": {
+			vrrp("interface eth0"), []string{single + "bind :22 interface mgmt0\nbind :80 interface eth0\nbind :81 namespace oob"},
+			[]string{"ports: [80, 9100]", "a.cfg:4: bind: is left out, because it listens only on the interface mgmt0", "namespace oob"},
+		},
+		"a server beside the VIP": {
+			vrrp(""), []string{single + "server t 10.255.0.13 check"}, []string{"allow: [10.255.0.8/30]", "room for further VIPs in 10.255.0.8/30"},
+		},
+		"GBK that is not needed": {
+			vrrp("") + "global_defs {\nrouter_id \xb1\xb1\xbe\xa9\n}\n",
+			[]string{single + "acl x path /\xb1\xb1 “a”\nstats realm \xbe\xa9\nuse_backend atm if { path /\xb1\xb1 }"}, []string{"ports: [9100]"},
+		},
 		"names that differ": {vrrp(""), []string{single, strings.Replace(single, "atm", "pos", 1)}, []string{
 			`backend: "${check_frontend}"`, "vars: {check_frontend: pos}",
 		}},
@@ -173,6 +252,7 @@ func TestImportWithHAProxy(t *testing.T) {
 			if todoKey.MatchString(out) != strings.HasPrefix(tt.want[0], "TODO ") {
 				t.Errorf("the TODO is missing, or not expected:\n%s", out)
 			}
+			out = unwrap(out)
 			for _, want := range tt.want {
 				text, mustLack := strings.CutPrefix(want, "no ")
 				if strings.Contains(out, strings.TrimPrefix(text, "TODO ")) == mustLack {
@@ -222,6 +302,7 @@ func TestBadHAProxyFiles(t *testing.T) {
 		"frontend":                                "a.cfg:1: frontend: the section has no name",
 		"frontend f\nbind \":80":                  "a.cfg:2: a quote is not closed",
 		"frontend f\nbind {{ vip }}:80":           "a.cfg:2: an unrendered template",
+		"frontend \xb1\xb1":                       "a.cfg:1: frontend: the text is not UTF-8",
 		"frontend f\n.if 1":                       "a.cfg:2: .if is not closed",
 		"frontend f\n.else":                       "a.cfg:2: .else follows no .if",
 		"frontend f\nbind :1-65535,:1-9":          "a.cfg:2: bind: HAProxy listens at more than",
@@ -241,9 +322,15 @@ func TestHAProxyIsReadWithItsDirectory(t *testing.T) {
 	writeFile(t, filepath.Join(dir, "haproxy.cfg"), "defaults\ndefault_backend a"+threeBackends)
 	writeFile(t, filepath.Join(dir, "conf.d/web.cfg"), "frontend f\nbind :80")
 	writeFile(t, filepath.Join(dir, "conf.d/old.cfg.bak"), "frontend old\nbind :81")
+	writeFile(t, filepath.Join(dir, "services.d/api.cfg"), "frontend api\nbind :82")
+	writeFile(t, filepath.Join(dir, "other.d/more.cfg"), "frontend more\nbind :83")
 	for _, path := range []string{dir, filepath.Join(dir, "haproxy.cfg")} {
-		if f, err := readHAProxy(path, nil); err != nil || len(f.routesOf(netip.MustParseAddr("10.255.0.10"))) != 1 {
-			t.Errorf("%s: want one route, got %v", path, err)
+		f, err := readHAProxy(path, nil)
+		if err != nil || len(f.routesOf(netip.MustParseAddr("10.255.0.10"))) != 2 {
+			t.Fatalf("%s: want two routes, got %v", path, err)
+		}
+		if got := fmt.Sprint(f.remarks[0].actions); !strings.Contains(got, "other.d are not read") {
+			t.Errorf("%s: the first note is %s", path, got)
 		}
 	}
 }

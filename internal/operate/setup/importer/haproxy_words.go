@@ -71,6 +71,25 @@ func (v *haproxyVariables) expand(match []string) []string {
 	}
 }
 
+// addressVariable matches a variable anywhere in an address.
+var addressVariable = regexp.MustCompile(`\$(?:[A-Za-z_]\w*|\{[A-Za-z_]\w*\})`)
+
+// expandAddress expands the variables in a line's address. HAProxy does that in an address even without double quotes.
+func (v *haproxyVariables) expandAddress(words []string, s *source) (err error) {
+	at := map[string]int{"bind": 1, "server": 2, "stats": 2, "listen": 2, "frontend": 2}[words[0]]
+	if at == 0 || at >= len(words) {
+		return nil
+	}
+	words[at] = addressVariable.ReplaceAllStringFunc(words[at], func(variable string) string {
+		value := v.expand(haproxyVariable.FindStringSubmatch(variable))[0]
+		if err = s.spend(len(value)); err != nil {
+			return ""
+		}
+		return value
+	})
+	return err
+}
+
 func hasUnsetVariable(word string) bool { return strings.Contains(word, "${") }
 
 func reportUnsetVariable(d *directive, word string) {

@@ -134,6 +134,8 @@ func (c *cluster) network() (string, error) {
 			setup.VIPs = append(setup.VIPs, s.vips...)
 		}
 	}
+	isVIP := func(a netip.Addr) bool { return slices.Contains(setup.VIPs, netip.PrefixFrom(a, a.BitLen())) }
+	setup.OtherHosts = slices.DeleteFunc(setup.OtherHosts, isVIP)
 	return setup.Network()
 }
 
@@ -142,7 +144,10 @@ func (h *host) neighbours() (addresses []netip.Addr) {
 	for _, r := range h.routers {
 		addresses = append(addresses, r.address)
 	}
-	return addresses
+	if h.proxy != nil {
+		addresses = append(addresses, h.proxy.serverAddresses()...)
+	}
+	return append(addresses, h.servers...)
 }
 
 func (h *host) adopted(usesOSPF bool) starter.Adopted {

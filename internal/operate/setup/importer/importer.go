@@ -75,6 +75,7 @@ func Import(format string, files []string, o Options) (Result, error) {
 		if nodes := o.NodesAsGiven(); i < len(nodes) {
 			h.name = nodes[i].Name
 			h.givenAddress = nodes[i].Address
+			h.uplink = o.HostInterface(nodes[i])
 			h.configID, _, _ = strings.Cut(h.name, ".")
 		}
 		if i < len(o.ConfigIDs) {
@@ -86,7 +87,7 @@ func Import(format string, files []string, o Options) (Result, error) {
 		return Result{}, err
 	}
 	for _, h := range c.hosts {
-		if err := cmp.Or(read(h.source, h), h.source.err); err != nil {
+		if err := cmp.Or(read(h.source, h), h.source.err, h.source.checkTranslatedText()); err != nil {
 			return Result{}, err
 		}
 		if h.proxy != nil && h.proxy.source.err != nil {
@@ -104,7 +105,7 @@ func Import(format string, files []string, o Options) (Result, error) {
 		return Result{}, err
 	}
 	result := Result{Setup: &c.options.Setup, HAProxyAdditions: c.proxyAdditions(), Warnings: c.unnoticedFaults()}
-	result.Config, result.WithoutTodos = c.write(network, result.Warnings)
+	result.Config, result.WithoutTodos = c.write(network, &result)
 	return result, nil
 }
 
@@ -136,6 +137,8 @@ type host struct {
 	nextHops   []nextHop             // of ExaBGP's routes
 	announced  map[netip.Prefix]bool // the VIPs of its instances
 	vars       fields
+	uplink     string         // by --interface
+	servers    []netip.Addr   // of IPVS
 	lans       []netip.Prefix // the subnets of keepalived's VIPs
 
 	proxy        *haproxyFile // nil without --haproxy-config
@@ -171,6 +174,8 @@ type instance struct {
 	weighted []*check // checks whose failure lowers the priority
 	notify   []*notifier
 	ports    []int
+	udpPorts []int
+	devices  []string // the interfaces on which keepalived has the VIPs
 	failback fields
 	bind     string
 
@@ -224,5 +229,17 @@ func (in *instance) hasVIP(a netip.Addr) bool {
 func (in *instance) addPort(port int) {
 	if !slices.Contains(in.ports, port) {
 		in.ports = append(in.ports, port)
+	}
+}
+
+// addVirtualServer adds the port of a virtual server of IPVS. Port 0 stands for all ports.
+func (in *instance) addVirtualServer(at *directive, protocol string, port int) {
+	switch protocol = strings.ToUpper(cmp.Or(protocol, "TCP")); {
+	case port == 0 || !isOneOf(protocol, "TCP UDP"):
+		at.actionf("add its clients' TCP and UDP ports to the service, because this line names none")
+	case protocol == "TCP":
+		in.addPort(port)
+	case !slices.Contains(in.udpPorts, port):
+		in.udpPorts = append(in.udpPorts, port)
 	}
 }

@@ -69,6 +69,12 @@ func load(t *testing.T, text, node string) *config.Config {
 	return cfg
 }
 
+// unwrap puts each note on one line, after its places.
+func unwrap(out string) string {
+	out = regexp.MustCompile(`\n#( {3}| {8})(\S)`).ReplaceAllString(out, " $2")
+	return regexp.MustCompile(`(?m)^# - (.*)\n#     at (.*)$`).ReplaceAllString(out, "# $2: $1")
+}
+
 var todoKey = regexp.MustCompile(`(?m)^TODO:\n(  - .*\n)+`)
 
 // untestedApplication matches the TODO of a service without checks, which most short cases are.
@@ -95,6 +101,7 @@ func testTranslations(t *testing.T, format string, o Options, cases []translatio
 			if hasTodo != slices.ContainsFunc(tt.want, func(w string) bool { return strings.HasPrefix(w, "TODO ") }) {
 				t.Errorf("the TODO is missing, or not expected:\n%s", out)
 			}
+			out = unwrap(out)
 			for _, want := range tt.want {
 				if open, isTodo := strings.CutPrefix(want, "TODO "); isTodo {
 					if _, err := config.Parse("rhid.yaml", []byte(out), nil); err == nil || !strings.Contains(err.Error(), open) {
@@ -187,6 +194,8 @@ func TestServiceWithoutPortsGetsATodo(t *testing.T) {
 	})
 	testTranslations(t, Keepalived, o, []translation{
 		{"keepalived", []string{tracked("script /bin/true", "")}, want},
+		{"a UDP port in the file", []string{tracked("script /bin/true", "") + "virtual_server 10.255.0.10 53 {\nprotocol UDP\n}\n"},
+			[]string{"/32]\n    udp_ports: [53]"}},
 		{"ports in the file", []string{tracked("script /bin/true", "") + "virtual_server 10.255.0.10 80 {\n}\n"}, []string{"ports: [80]"}},
 	})
 }

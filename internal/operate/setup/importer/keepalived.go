@@ -135,7 +135,7 @@ func (k keepalived) instance(owner *directive, members ...*directive) {
 		}
 		return
 	}
-	groups := k.host.proxy.groupVIPs(in.vips)
+	groups := k.host.proxy.groupVIPs(in.vips, append(in.devices, k.host.uplink))
 	for i, group := range groups {
 		part := &instance{at: owner, host: k.host, name: in.name, vips: group.vips, part: i}
 		if i > 0 {
@@ -190,6 +190,11 @@ func (k keepalived) addresses(in *instance, d *directive) {
 		a := lan.Addr()
 		k.host.lans = append(k.host.lans, lan.Masked())
 		in.addVIP(item, netip.PrefixFrom(a, a.BitLen()))
+		if at := slices.Index(item.words, "dev"); at > 0 {
+			in.devices = append(in.devices, item.arg(at+1))
+		} else if device := d.all("interface"); device != nil {
+			in.devices = append(in.devices, device[len(device)-1].arg(1))
+		}
 		if len(item.words) > 1 {
 			item.notef("%s is dropped: rhid binds VIPs to lo", strings.Join(item.words[1:], " "))
 		}
@@ -276,7 +281,7 @@ func (in *instance) notifications(d *directive) {
 		if state != "" { // rhid passes the state as the third argument
 			argv = []string{"sh", "-c", `[ "$3" = ` + strings.ToUpper(state) + ` ] || exit 0; exec ` + shellwords.Join(argv), "sh"}
 		}
-		script.notef("runs as the unprivileged user of rhid-exec.service, on a read-only file system")
+		script.actionf("runs as the unprivileged user of rhid-exec.service, on a read-only file system; make sure that it works so")
 		if state == "" && (d != in.at || d.keyword() == "vrrp_sync_group") {
 			script.notef("its first two arguments are INSTANCE and the name of the sync group")
 		}

@@ -1,7 +1,6 @@
 package importer
 
 import (
-	"cmp"
 	"net/netip"
 	"strings"
 )
@@ -21,15 +20,16 @@ func virtualServersByVIP(root *directive) map[netip.Addr][]*directive {
 func (k keepalived) virtualServers(in *instance) {
 	for _, vip := range in.vips {
 		for _, vs := range k.servers[vip.Addr()] {
-			vs.use().notef("rhid does not configure IPVS: keep this block in keepalived, or use another load balancer")
+			vs.use().actionf("rhid does not configure IPVS: keep this block in keepalived, or use another load balancer")
 			in.usesIPVS = true
+			for _, server := range vs.all("real_server", "sorry_server") {
+				k.host.servers = append(k.host.servers, keepalivedAddress(server.arg(1)))
+			}
 			port := 0
 			if vs.arg(2) != "" {
 				port = vs.numberAt(2, 0, 65535)
 			}
-			if protocol := cmp.Or(vs.take("protocol").arg(1), "TCP"); strings.EqualFold(protocol, "TCP") && port > 0 {
-				in.addPort(port)
-			}
+			in.addVirtualServer(vs, vs.take("protocol").arg(1), port)
 			for _, script := range vs.all("quorum_up", "quorum_down") {
 				script.todof("if this script adds or removes the VIP, give the service the pool as its servers")
 			}
@@ -62,7 +62,6 @@ func (k keepalived) groupsWithoutVRRP(root *directive) {
 		byAddress[in.vips[0].Addr()] = in
 	}
 	for _, group := range root.all("virtual_server_group") {
-		isTCP := strings.EqualFold(cmp.Or(protocols[group.arg(1)], "TCP"), "TCP")
 		for _, entry := range group.children {
 			address := keepalivedAddress(entry.keyword())
 			if byAddress[address] == nil {
@@ -73,13 +72,15 @@ func (k keepalived) groupsWithoutVRRP(root *directive) {
 				continue
 			}
 			entry.use()
-			group.use().notef("rhid does not configure IPVS: keep this block in keepalived, or use another load balancer")
+			group.use().actionf("rhid does not configure IPVS: keep this block in keepalived, or use another load balancer")
 			if strings.Contains(entry.keyword(), "-") {
 				entry.todof("only the first address of the range is imported; add the others to the service's vips")
 			}
-			if isTCP && entry.arg(1) != "" && entry.number(0, 0, 65535) > 0 {
-				in.addPort(entry.number(0, 0, 65535))
+			port := 0
+			if entry.arg(1) != "" {
+				port = entry.number(0, 0, 65535)
 			}
+			in.addVirtualServer(entry, protocols[group.arg(1)], port)
 		}
 	}
 }

@@ -64,7 +64,8 @@ func haproxyProcessCheck(at *directive, name, script string) *check {
 		return nil
 	}
 	if strings.Contains(script, "\n") {
-		at.notef("becomes a check of HAProxy's process; rhid does nothing else that the script does, such as restarting HAProxy")
+		at.actionf("becomes a check of HAProxy's process; rhid does nothing else that the script does, " +
+			"so leave a restart of HAProxy to systemd")
 	}
 	c := &check{at: at, name: name}
 	c.fields.set("type", "process")

@@ -108,7 +108,7 @@ func TestIncludesAreFoundBesideACopiedFile(t *testing.T) {
 		writeFile(t, filepath.Join(dir, "priority"), "priority "+priority)
 	}
 	out, err := Import(Keepalived, files, pair())
-	text := string(out.Config)
+	text := unwrap(string(out.Config))
 	if err != nil || !strings.Contains(text, "order: [lb-2, lb-1]") || !strings.Contains(text, ":2: include: no file matches") {
 		t.Errorf("%v\n%s", err, text)
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 
+	"rhid/internal/config"
 	"rhid/internal/sys/prose"
 )
 
@@ -17,6 +18,7 @@ type service struct {
 	order     []*host
 	ports     []string
 	checks    []string // as YAML
+	warnings  string   // the YAML of the checks that only warn, if there are any
 	penalties fields   // by check
 	metric    fields
 
@@ -129,9 +131,6 @@ func (c *cluster) coalesce() {
 	c.services = out
 }
 
-// probedPorts is how many ports a service may list.
-const probedPorts = 8
-
 // choosePorts takes the ports from the files, or else from --port.
 func (c *cluster) choosePorts(s *service) {
 	first := s.instances[0]
@@ -139,14 +138,24 @@ func (c *cluster) choosePorts(s *service) {
 	if len(s.ports) == 0 {
 		s.ports = prose.Strings(c.options.Ports)
 	}
-	if len(s.ports) == 0 {
+	if len(s.ports)+len(first.udpPorts) == 0 {
 		first.at.todof("service %s has no ports, so rhid cannot notice that clients fail to connect; "+
 			"give it ports (--port), or udp_ports if it has only those", s.name)
 	}
-	if len(s.ports) > probedPorts {
-		first.at.notef("only the first %d ports are probed", probedPorts)
-		s.ports = s.ports[:probedPorts]
+	if len(s.ports) > config.MaxPorts {
+		reportExcessPorts(first.at, s.ports[config.MaxPorts:])
+		s.ports = s.ports[:config.MaxPorts]
 	}
+	if len(first.udpPorts) > config.MaxPorts {
+		reportExcessPorts(first.at, first.udpPorts[config.MaxPorts:])
+		first.udpPorts = first.udpPorts[:config.MaxPorts]
+	}
+}
+
+func reportExcessPorts[T any](at *directive, leftOut []T) {
+	const named = 10
+	at.todof("has more ports than the %d that a service may list, so rhid does not watch %s; list the ports that matter most, "+
+		"or give some a VIP of their own", config.MaxPorts, prose.List(leftOut, named))
 }
 
 func (c *cluster) mergeNotifiers(s *service) {
@@ -175,7 +184,7 @@ func (s *service) noteDifferences() {
 			found  bool
 			steers bool // it can change which node serves
 		}{
-			{what: "ports", found: !slices.Equal(in.ports, first.ports)},
+			{what: "ports", found: !slices.Equal(in.ports, first.ports) || !slices.Equal(in.udpPorts, first.udpPorts)},
 			{what: "VIP binding", found: in.bind != first.bind},
 			{what: "communities", found: !slices.Equal(in.communities, first.communities), steers: true},
 			{what: "withdrawal", found: (in.down == nil) != (first.down == nil), steers: true},

@@ -21,6 +21,7 @@ func (c *cluster) mergeChecks(s *service) {
 		weighted[in.host] = newUnmatched(in.host, in.weighted)
 	}
 	listed := map[string]bool{}
+	var warnings []string
 	for _, model := range first.checks {
 		byHost := counterparts(model, required)
 		for _, in := range s.instances {
@@ -28,10 +29,18 @@ func (c *cluster) mergeChecks(s *service) {
 				in.at.todof("also gets the check at %s, because all nodes have the same checks; make sure that it passes there", model.at.place)
 			}
 		}
-		if reference := c.addRequiredCheck(model, byHost); !listed[reference] {
+		reference := c.addRequiredCheck(model, byHost)
+		switch {
+		case listed[reference]:
+		case model.onlyWarns:
+			warnings = append(warnings, reference)
+		default:
 			s.checks = append(s.checks, reference)
-			listed[reference] = true
 		}
+		listed[reference] = true
+	}
+	if warnings != nil {
+		s.warnings = c.onlyWarning(warnings)
 	}
 	for _, in := range s.instances {
 		for _, own := range required[in.host].rest() {
@@ -112,8 +121,11 @@ func (u *unmatched) rest() []*check {
 
 // take returns the check that is equal to model, or else differs only in values, or nil.
 func (u *unmatched) take(model *check) *check {
+	fits := func(o *check) bool {
+		return !u.taken[o] && o.onlyWarns == model.onlyWarns && model.fields.differsOnlyInValues(o.fields)
+	}
 	for _, candidates := range [][]*check{u.byText[model.fields.String()], u.all} {
-		if i := slices.IndexFunc(candidates, func(o *check) bool { return !u.taken[o] && model.fields.differsOnlyInValues(o.fields) }); i >= 0 {
+		if i := slices.IndexFunc(candidates, fits); i >= 0 {
 			u.taken[candidates[i]] = true
 			return candidates[i]
 		}

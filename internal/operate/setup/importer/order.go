@@ -56,7 +56,7 @@ const highestWithWeights = 254
 func (s *service) rankByPriority() {
 	first := s.instances[0]
 	if len(s.instances) == 1 {
-		first.at.notef("is in only one of the files, so the order may be incomplete or wrong; give the files of all nodes")
+		first.at.actionf("is in only one of the files, so the order may be incomplete or wrong; give the files of all nodes")
 	}
 	levels := slices.CompactFunc(slices.Clone(s.instances), func(a, b *instance) bool { return a.priority == b.priority })
 	if len(levels) == len(s.instances) && !s.hasWeights() {

@@ -33,3 +33,27 @@ func TestOriginalProgramsAcceptTheSamples(t *testing.T) {
 		}
 	}
 }
+
+func TestHAProxyAcceptsTheListenerForACertificate(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "the $bank's.pem")
+	pem, err := exec.CommandContext(t.Context(), "openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256",
+		"-nodes", "-subj", "/CN=www", "-keyout", "-").Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	writeFile(t, file, string(pem))
+	for _, defaults := range []string{"mode tcp\noption tcplog\ndefault_backend b", "mode http\noption httplog"} {
+		text := "defaults\nlog stderr local0\ntimeout client 1m\ntimeout server 1m\ntimeout connect 1s\n" + defaults +
+			"\nfrontend www\nbind :443 ssl crt " + haproxyWord(file) + "\ndefault_backend b\nbackend b\nserver s 127.0.0.1:1 check\n"
+		result, err := importWithHAProxy(t, vrrp(""), text)
+		if err != nil {
+			t.Fatal(err)
+		}
+		additions := result.HAProxyAdditions[0].Content
+		writeFile(t, "whole.cfg", text+strings.Replace(additions, " user rhid", "", 1))
+		out, err := exec.CommandContext(t.Context(), "haproxy", "-c", "-dW", "-f", "whole.cfg").CombinedOutput()
+		if err != nil || !strings.Contains(additions, certificateFrontend) {
+			t.Errorf("%v\n%s%s", err, out, additions)
+		}
+	}
+}

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -32,6 +33,7 @@ type source struct {
 	bytes        int
 	directives   int
 	todos        []string
+	notUTF8      []*directive
 	err          error // the first invalid value
 }
 
@@ -103,16 +105,31 @@ func (s *source) directive(at place, words ...string) *directive {
 	if s.directives > maxDirectives {
 		d.failf("the node has more than %d directives", maxDirectives)
 	}
-	for _, word := range words {
-		first, _ := utf8.DecodeRuneInString(word)
-		switch {
-		case !utf8.ValidString(word):
-			d.failf("the text is not UTF-8; convert the file, for example with iconv -f GBK -t UTF-8")
-		case strings.ContainsRune("“”‘’", first):
+	if slices.ContainsFunc(words, func(word string) bool { return !utf8.ValidString(word) }) {
+		s.notUTF8 = append(s.notUTF8, d)
+	}
+	if s.format != haproxyFormat { // Most of HAProxy's lines may have any text.
+		d.checkQuotes()
+	}
+	return d
+}
+
+func (d *directive) checkQuotes() {
+	for _, word := range d.words {
+		if first, _ := utf8.DecodeRuneInString(word); strings.ContainsRune("“”‘’", first) {
 			d.failf("%#U is a typographic quote; write an ASCII one", first)
 		}
 	}
-	return d
+}
+
+const notUTF8 = "the text is not UTF-8; convert the file, for example with iconv -f GBK -t UTF-8"
+
+// checkTranslatedText refuses bytes that are not UTF-8 where the translation has used them. Elsewhere they do no harm.
+func (s *source) checkTranslatedText() error {
+	if i := slices.IndexFunc(s.notUTF8, func(d *directive) bool { return d.used }); i >= 0 {
+		return s.notUTF8[i].errorf("%.60s: %s", s.notUTF8[i].keyword(), notUTF8)
+	}
+	return nil
 }
 
 // locate returns where to find a path or pattern that the file from names. Files are usually

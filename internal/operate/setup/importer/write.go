@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
-	"strconv"
 	"strings"
 
 	"rhid/internal/sys/prose"
@@ -16,7 +15,7 @@ type writer struct{ bytes.Buffer }
 func (w *writer) linef(format string, args ...any) { fmt.Fprintf(w, format+"\n", args...) }
 
 func (w *writer) commentf(format string, args ...any) {
-	w.linef("# %s", comment(fmt.Sprintf(format, args...)))
+	w.wrap("# ", "#   ", fmt.Sprintf(format, args...))
 }
 
 func (w *writer) block(indent string, fs fields) {
@@ -26,7 +25,7 @@ func (w *writer) block(indent string, fs fields) {
 }
 
 // write returns the configuration, and the same without its list of TODOs.
-func (c *cluster) write(network string, warnings []string) (text, withoutTodos []byte) {
+func (c *cluster) write(network string, result *Result) (text, withoutTodos []byte) {
 	w := new(writer)
 	w.commentf("Imported from %s. Use the same file on every node, and read the notes at its end.", c.format)
 	for i, h := range c.hosts {
@@ -37,7 +36,7 @@ func (c *cluster) write(network string, warnings []string) (text, withoutTodos [
 	for _, proxy := range c.proxies {
 		w.commentf("HAProxy: %s", strings.Join(proxy.source.files, ", "))
 	}
-	for _, warning := range warnings {
+	for _, warning := range result.Warnings {
 		w.commentf("%s", warning)
 	}
 	c.writeTodos(w)
@@ -59,7 +58,7 @@ func (c *cluster) write(network string, warnings []string) (text, withoutTodos [
 		w.linef("  - name: %s\n    services: [%s]\n    exec:", scalar(n.name), scalar(n.service))
 		w.linef("      %s\n      keepalived: true", field{key: "command", values: n.command, isList: true})
 	}
-	c.writeNotes(w)
+	c.writeNotes(w, result)
 	return w.Bytes(), w.Bytes()[start:]
 }
 
@@ -104,15 +103,14 @@ func (c *cluster) writeService(w *writer, s *service) {
 	}
 	if len(s.ports) > 0 {
 		w.linef("    ports: [%s]", strings.Join(s.ports, ", "))
-	} else {
+	} else if len(first.udpPorts) == 0 {
 		w.linef("    # ports: [443]  # the TCP ports that clients use (--port), for service probes")
 	}
-	c.writeElection(w, s)
-	if len(s.checks) == 1 {
-		w.linef("    check: %s", s.checks[0])
-	} else {
-		w.linef("    check: {all: [%s]}", strings.Join(s.checks, ", "))
+	if len(first.udpPorts) > 0 {
+		w.linef("    udp_ports: [%s]", strings.Join(prose.Strings(first.udpPorts), ", "))
 	}
+	c.writeElection(w, s)
+	s.writeCheck(w)
 	switch {
 	case first.down != nil:
 		w.linef("    all_down: announce  # there is a route even if the check fails on every node")
@@ -170,68 +168,14 @@ func (c *cluster) writeElection(w *writer, s *service) {
 	}
 }
 
-// notes collects the places of each distinct remark, in the order of the files.
-type notes struct {
-	remarks []string
-	places  map[string][]string
-}
-
-// add records the reasons for a directive. It names the directive only by its keyword, because the arguments may be secrets.
-func (n *notes) add(d *directive, reasons []string) {
-	at := d.place.String()
-	if !d.used && d.end > d.line {
-		at += "-" + strconv.Itoa(d.end)
-	}
-	for _, reason := range reasons {
-		remark := fmt.Sprintf("%.60s: %s", d.keyword(), reason)
-		if n.places[remark] == nil {
-			n.remarks = append(n.remarks, remark)
-		}
-		if places := n.places[remark]; len(places) == 0 || places[len(places)-1] != at {
-			n.places[remark] = append(places, at)
-		}
-	}
-}
-
-// addSkipped adds a directive, and the parts of it that other files contribute.
-func (n *notes) addSkipped(d, top *directive, parentFile string) {
-	if d.file != parentFile {
-		n.add(d, top.notes)
-	}
-	for _, child := range d.children {
-		n.addSkipped(child, top, d.file)
-	}
-}
-
-func (c *cluster) writeNotes(w *writer) {
-	changed := &notes{places: map[string][]string{}}
-	skipped := &notes{places: map[string][]string{}}
-	var visit func([]*directive)
-	visit = func(directives []*directive) {
-		for _, d := range directives {
-			if d.used {
-				changed.add(d, d.notes)
-				visit(d.children)
-			} else {
-				skipped.addSkipped(d, d, "")
-			}
-		}
-	}
-	for _, h := range c.hosts {
-		visit(h.directives)
-	}
-	for _, proxy := range c.proxies {
-		visit(proxy.remarks)
-	}
-	changed.write(w, "Translated with a difference:")
-	skipped.write(w, "Not translated:")
-}
-
-func (n *notes) write(w *writer, heading string) {
-	if n.remarks != nil {
-		w.linef("\n# %s", heading)
-	}
-	for _, remark := range n.remarks {
-		w.commentf("  %s: %s", strings.Join(n.places[remark], ", "), remark)
+func (s *service) writeCheck(w *writer) {
+	switch {
+	case s.warnings != "":
+		w.linef("    # A certificate's check raises the alarm certificate-expiring. It stands under any, so that it never moves the service.")
+		w.linef("    check: {all: [%s, %s]}", strings.Join(s.checks, ", "), s.warnings)
+	case len(s.checks) == 1:
+		w.linef("    check: %s", s.checks[0])
+	default:
+		w.linef("    check: {all: [%s]}", strings.Join(s.checks, ", "))
 	}
 }

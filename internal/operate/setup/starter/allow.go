@@ -76,6 +76,25 @@ func (s *Setup) rangeAround(vip netip.Prefix) netip.Prefix {
 	return vip
 }
 
+// RoomAmongHosts returns the proposed ranges that leave room for further VIPs on a LAN with other hosts.
+func (s *Setup) RoomAmongHosts() []netip.Prefix {
+	isOther := func(r netip.Prefix) bool {
+		return slices.Contains(s.VIPs, r) || r.Addr().BitLen()-r.Bits() > lanRoomBits
+	}
+	if s.Allow != nil {
+		return nil
+	}
+	return slices.DeleteFunc(s.proposeAllow(), isOther)
+}
+
+// VIPsWithoutRoom returns the VIPs whose proposed range has only their own address.
+func (s *Setup) VIPsWithoutRoom() []netip.Prefix {
+	if s.Allow != nil {
+		return nil
+	}
+	return slices.DeleteFunc(s.proposeAllow(), func(r netip.Prefix) bool { return !r.IsSingleIP() })
+}
+
 func (s *Setup) hasHosts(block netip.Prefix) bool {
 	return s.hostIn(block).IsValid() || slices.ContainsFunc(s.OtherHosts, block.Contains)
 }

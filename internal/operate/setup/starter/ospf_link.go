@@ -28,7 +28,7 @@ func (s *Setup) siteLink(site int) config.OSPFLink {
 	}
 	var interfaces []string
 	for _, n := range s.Sites()[site].Nodes {
-		interfaces = append(interfaces, s.hostInterface(n))
+		interfaces = append(interfaces, s.HostInterface(n))
 	}
 	return config.OSPFLink{
 		Area:            cmp.Or(answer(s.OSPF.areas), backbone),
@@ -40,8 +40,8 @@ func (s *Setup) siteLink(site int) config.OSPFLink {
 	}
 }
 
-// hostInterface returns a node's uplink, or "" if that answer is missing.
-func (s *Setup) hostInterface(n Node) string {
+// HostInterface returns a node's uplink, or "" if that answer is missing.
+func (s *Setup) HostInterface(n Node) string {
 	if i := slices.Index(s.Nodes, n); i < len(s.OSPF.hostInterfaces) {
 		return s.OSPF.hostInterfaces[i]
 	}
@@ -92,8 +92,8 @@ func (s *Setup) SiteLink(site int) string {
 // NodeLink returns a YAML mapping with a node's interface, or "" if that is its site's.
 func (s *Setup) NodeLink(n Node) string {
 	site := slices.IndexFunc(s.Sites(), func(site Site) bool { return slices.Contains(site.Nodes, n) })
-	if !s.UsesOSPF() || s.hostInterface(n) == s.siteLink(site).Interface {
+	if !s.UsesOSPF() || s.HostInterface(n) == s.siteLink(site).Interface {
 		return ""
 	}
-	return "{interface: " + word(s.hostInterface(n)) + "}"
+	return "{interface: " + word(s.HostInterface(n)) + "}"
 }

@@ -1,4 +1,5 @@
-# Imported from anycast-healthchecker. Use the same file on every node, and read the notes at its end.
+# Imported from anycast-healthchecker. Use the same file on every node, and read the notes at its
+#   end.
 # Node 1: anycast/anycast-healthchecker.conf, anycast/anycast-healthchecker.d/dns.conf
 # Node 2: anycast/anycast-healthchecker.conf, anycast/anycast-healthchecker.d/dns.conf
 
@@ -62,10 +63,16 @@ services:
     all_down: withdraw  # as in anycast-healthchecker; delete it to keep the last route if the check fails on every node
     vip: {bind: always}
 
-# Translated with a difference:
-#   anycast/anycast-healthchecker.d/dns.conf:2: check_cmd: runs as the unprivileged user of rhid-exec.service, on a read-only file system
+# Do this before you go live:
+# - check_cmd: runs as the unprivileged user of rhid-exec.service, on a read-only file system; make
+#   sure that it works so
+#     at anycast/anycast-healthchecker.d/dns.conf:2
 
 # Not translated:
-#   anycast/anycast-healthchecker.conf:1-3: [daemon]: configures anycast_healthchecker and BIRD; rhid speaks BGP itself. If BIRD's filters rank the nodes, set order and metric.step
-#   anycast/anycast-healthchecker.conf:10-14: [old.bank.example]: is disabled and withdrawn; check_disabled is true by default
-#   anycast/anycast-healthchecker.conf:17: interface: rhid binds the VIP to lo itself
+# - [daemon]: configures anycast_healthchecker and BIRD; rhid speaks BGP itself. If BIRD's filters
+#   rank the nodes, set order and metric.step
+#     at anycast/anycast-healthchecker.conf:1-3
+# - [old.bank.example]: is disabled and withdrawn; check_disabled is true by default
+#     at anycast/anycast-healthchecker.conf:10-14
+# - interface: rhid binds the VIP to lo itself
+#     at anycast/anycast-healthchecker.conf:17

@@ -93,13 +93,24 @@ services:
     all_down: announce  # there is a route even if the check fails on every node
     vip: {bind: always}
 
+# Do this before you go live:
+# - --command: runs as the unprivileged user of rhid-exec.service, on a read-only file system; make
+#   sure that it works so
+#     at exabgp/dns.conf:2
+# - md5-password: write the password to /etc/rhid/bgp-10.1.0.1.password, with mode 0600
+#     at exabgp/lb-1.conf:28, exabgp/lb-2.conf:28
+
 # Translated with a difference:
-#   exabgp/lb-1.conf:2, exabgp/lb-2.conf:2: --cmd: runs as two checks, with timeouts of 2330ms and 5s, and is down when both are; a command that hangs counts as down within 14s
-#   exabgp/dns.conf:2: --command: runs as the unprivileged user of rhid-exec.service, on a read-only file system
-#   exabgp/lb-1.conf:28, exabgp/lb-2.conf:28: md5-password: write the password to /etc/rhid/bgp-10.1.0.1.password, with mode 0600
+# - --cmd: runs as two checks, with timeouts of 2330ms and 5s, and is down when both are; a command
+#   that hangs counts as down within 14s
+#     at exabgp/lb-1.conf:2, exabgp/lb-2.conf:2
 
 # Not translated:
-#   exabgp/lb-1.conf:3, exabgp/lb-1.conf:7, exabgp/lb-2.conf:3, exabgp/lb-2.conf:7: encoder: only for ExaBGP's API
-#   exabgp/dns.conf:4: --rise: overridden at exabgp/lb-1.conf:6
-#   exabgp/lb-1.conf:32, exabgp/lb-2.conf:32: description: only describes the session
-#   exabgp/dns.conf:4: --rise: overridden at exabgp/lb-2.conf:6
+# - encoder: only for ExaBGP's API
+#     at exabgp/lb-1.conf:3, exabgp/lb-1.conf:7, exabgp/lb-2.conf:3, exabgp/lb-2.conf:7
+# - --rise: overridden at exabgp/lb-1.conf:6
+#     at exabgp/dns.conf:4
+# - description: only describes the session
+#     at exabgp/lb-1.conf:32, exabgp/lb-2.conf:32
+# - --rise: overridden at exabgp/lb-2.conf:6
+#     at exabgp/dns.conf:4

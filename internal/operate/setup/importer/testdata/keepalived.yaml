@@ -1,7 +1,8 @@
 # Imported from keepalived. Use the same file on every node, and read the notes at its end.
 # Node 1: keepalived/lb-1/keepalived.conf, keepalived/lb-1/conf.d/atm.conf
 # Node 2: keepalived/lb-2/keepalived.conf
-# With the checks of web, rhid will not notice a proxy that hangs, is full or has lost its servers, and a drill cannot show that the RTO is met.
+# With the checks of web, rhid will not notice a proxy that hangs, is full or has lost its servers,
+#   and a drill cannot show that the RTO is met.
 # If the proxy is HAProxy, import again with --haproxy-config.
 
 # rhid rollout installs the keys from the files beside this one; rhid import --dir creates them.
@@ -65,23 +66,48 @@ notify:
       command: [sh, "-c", "[ \"$3\" = MASTER ] || exit 0; exec /bin/echo 'now master'", sh]
       keepalived: true
 
+# Do this before you go live:
+# - notify: runs as the unprivileged user of rhid-exec.service, on a read-only file system; make
+#   sure that it works so
+#     at keepalived/lb-1/keepalived.conf:47, keepalived/lb-2/keepalived.conf:47
+# - notify_master: runs as the unprivileged user of rhid-exec.service, on a read-only file system;
+#   make sure that it works so
+#     at keepalived/lb-1/keepalived.conf:48, keepalived/lb-2/keepalived.conf:48
+# - virtual_server: rhid does not configure IPVS: keep this block in keepalived, or use another load
+#   balancer
+#     at keepalived/lb-1/conf.d/atm.conf:15, keepalived/lb-2/keepalived.conf:65
+
 # Translated with a difference:
-#   keepalived/lb-1/keepalived.conf:39, keepalived/lb-2/keepalived.conf:39: 10.255.0.10/24: dev eth0 label eth0:web is dropped: rhid binds VIPs to lo
-#   keepalived/lb-1/keepalived.conf:45, keepalived/lb-2/keepalived.conf:45: haproxy: its weight is dropped, so that the service moves as soon as HAProxy exits
-#   keepalived/lb-1/keepalived.conf:47, keepalived/lb-2/keepalived.conf:47: notify: runs as the unprivileged user of rhid-exec.service, on a read-only file system
-#   keepalived/lb-1/keepalived.conf:48, keepalived/lb-2/keepalived.conf:48: notify_master: runs as the unprivileged user of rhid-exec.service, on a read-only file system
-#   keepalived/lb-1/conf.d/atm.conf:15, keepalived/lb-2/keepalived.conf:65: virtual_server: rhid does not configure IPVS: keep this block in keepalived, or use another load balancer
+# - 10.255.0.10/24: dev eth0 label eth0:web is dropped: rhid binds VIPs to lo
+#     at keepalived/lb-1/keepalived.conf:39, keepalived/lb-2/keepalived.conf:39
+# - haproxy: its weight is dropped, so that the service moves as soon as HAProxy exits
+#     at keepalived/lb-1/keepalived.conf:45, keepalived/lb-2/keepalived.conf:45
 
 # Not translated:
-#   keepalived/lb-1/keepalived.conf:3, keepalived/lb-2/keepalived.conf:3: router_id: a node is identified by its name
-#   keepalived/lb-1/keepalived.conf:4-6, keepalived/lb-2/keepalived.conf:4-6: notification_email: rhid sends no mail; see notify
-#   keepalived/lb-1/keepalived.conf:7, keepalived/lb-2/keepalived.conf:7: enable_script_security: commands run as the user of rhid-exec.service
-#   keepalived/lb-1/keepalived.conf:8, keepalived/lb-2/keepalived.conf:8: script_user: commands run as the user of rhid-exec.service
-#   keepalived/lb-1/keepalived.conf:26, keepalived/lb-1/conf.d/atm.conf:3, keepalived/lb-2/keepalived.conf:26, keepalived/lb-2/keepalived.conf:53: interface: rhid moves the VIP when a node loses its last router; links can track an interface
-#   keepalived/lb-1/keepalived.conf:27, keepalived/lb-1/conf.d/atm.conf:4, keepalived/lb-2/keepalived.conf:27, keepalived/lb-2/keepalived.conf:54: virtual_router_id: only for VRRP and ARP, which rhid does not use
-#   keepalived/lb-1/keepalived.conf:29, keepalived/lb-2/keepalived.conf:29: advert_int: cluster.detection sets how fast a failed node is detected
-#   keepalived/lb-1/keepalived.conf:30-33, keepalived/lb-2/keepalived.conf:30-33: authentication: cluster.key_file authenticates the nodes
-#   keepalived/lb-1/conf.d/atm.conf:16, keepalived/lb-2/keepalived.conf:66: delay_loop: IPVS's servers never moved the VIP; see servers
-#   keepalived/lb-1/conf.d/atm.conf:17, keepalived/lb-2/keepalived.conf:67: lb_algo: rhid does not configure IPVS
-#   keepalived/lb-1/conf.d/atm.conf:18, keepalived/lb-2/keepalived.conf:68: lb_kind: rhid does not configure IPVS
-#   keepalived/lb-1/conf.d/atm.conf:20-24, keepalived/lb-1/conf.d/atm.conf:25-29, keepalived/lb-2/keepalived.conf:70-74, keepalived/lb-2/keepalived.conf:75-79: real_server: IPVS's servers never moved the VIP; see servers
+# - router_id: a node is identified by its name
+#     at keepalived/lb-1/keepalived.conf:3, keepalived/lb-2/keepalived.conf:3
+# - notification_email: rhid sends no mail; see notify
+#     at keepalived/lb-1/keepalived.conf:4-6, keepalived/lb-2/keepalived.conf:4-6
+# - enable_script_security: commands run as the user of rhid-exec.service
+#     at keepalived/lb-1/keepalived.conf:7, keepalived/lb-2/keepalived.conf:7
+# - script_user: commands run as the user of rhid-exec.service
+#     at keepalived/lb-1/keepalived.conf:8, keepalived/lb-2/keepalived.conf:8
+# - interface: rhid moves the VIP when a node loses its last router; links can track an interface
+#     at keepalived/lb-1/keepalived.conf:26, keepalived/lb-1/conf.d/atm.conf:3,
+#        keepalived/lb-2/keepalived.conf:26, keepalived/lb-2/keepalived.conf:53
+# - virtual_router_id: only for VRRP and ARP, which rhid does not use
+#     at keepalived/lb-1/keepalived.conf:27, keepalived/lb-1/conf.d/atm.conf:4,
+#        keepalived/lb-2/keepalived.conf:27, keepalived/lb-2/keepalived.conf:54
+# - advert_int: cluster.detection sets how fast a failed node is detected
+#     at keepalived/lb-1/keepalived.conf:29, keepalived/lb-2/keepalived.conf:29
+# - authentication: cluster.key_file authenticates the nodes
+#     at keepalived/lb-1/keepalived.conf:30-33, keepalived/lb-2/keepalived.conf:30-33
+# - delay_loop: IPVS's servers never moved the VIP; see servers
+#     at keepalived/lb-1/conf.d/atm.conf:16, keepalived/lb-2/keepalived.conf:66
+# - lb_algo: rhid does not configure IPVS
+#     at keepalived/lb-1/conf.d/atm.conf:17, keepalived/lb-2/keepalived.conf:67
+# - lb_kind: rhid does not configure IPVS
+#     at keepalived/lb-1/conf.d/atm.conf:18, keepalived/lb-2/keepalived.conf:68
+# - real_server: IPVS's servers never moved the VIP; see servers
+#     at keepalived/lb-1/conf.d/atm.conf:20-24, keepalived/lb-1/conf.d/atm.conf:25-29,
+#        keepalived/lb-2/keepalived.conf:70-74, keepalived/lb-2/keepalived.conf:75-79
