@@ -79,6 +79,7 @@ without ports, or whose checks cannot change the active node. The exit status is
 	addSetupFlags(cmd, &options.Setup, questions)
 	f := cmd.Flags()
 	f.Lookup("node").Usage += ", in the order of the files"
+	f.Lookup("router").Usage = "`ADDRESS` of a BGP router, or SITE=ADDRESS; may be repeated"
 	f.Lookup("port").Usage = "TCP `port` that clients use, where the files name none"
 	f.StringSliceVar(&options.ConfigIDs, "config-id", nil, "the `name` that keepalived gets with -i, in the order of the files")
 	f.StringArrayVar(&options.HAProxyFiles, "haproxy-config", nil,

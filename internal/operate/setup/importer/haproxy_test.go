@@ -65,7 +65,8 @@ func TestEachCertificateGetsACheckThatOnlyWarns(t *testing.T) {
 	}
 	additions := first.HAProxyAdditions[0].Content
 	want := []string{
-		"bind 127.0.0.1:19444 ssl crt /etc/www.pem", `bind 127.0.0.1:19445 ssl crt "/etc/my certs/"`, "bind 127.0.0.1:19446 ssl crt /etc/inner.pem",
+		"bind 127.0.0.1:19444 ssl crt /etc/www.pem", `bind 127.0.0.1:19445 ssl crt "/etc/my certs/"`,
+		"bind 127.0.0.1:19446 ssl crt /etc/inner.pem",
 	}
 	if diff := cmp.Diff(want, regexp.MustCompile(`bind .*`).FindAllString(additions, -1)); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
@@ -97,7 +98,8 @@ func TestNotesBeginWithWhatToDoAndAreWrapped(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, notes, _ := strings.Cut(string(result.Config), "keepalived: true\n\n")
-	order := regexp.MustCompile(`(?s)^# Do this before you go live:\n# - HAProxy lacks.*notify: runs as.*\n# Not translated:.*virtual_router_id`)
+	order := regexp.MustCompile(`(?s)^# Do this before you go live:\n# - HAProxy lacks.*notify: runs as.*` +
+		`\n# Not translated:.*virtual_router_id`)
 	if !order.MatchString(notes) || regexp.MustCompile(`.{101}`).MatchString(notes) {
 		t.Error(notes)
 	}
