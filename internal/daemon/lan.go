@@ -20,6 +20,9 @@ func (l *loop) configureLANWatch() failover.LANObserved {
 			settings.VIPs = append(settings.VIPs, s.Conf.VIPs...)
 		}
 	}
+	for i := range l.m.Config.Nodes {
+		settings.Nodes = append(settings.Nodes, l.m.Config.Nodes[i].Address.WithZone(""))
+	}
 	if l.m.BGP != nil {
 		for _, neighbour := range l.m.BGP.Neighbours {
 			settings.Routers = append(settings.Routers, neighbour.Address.WithZone(""))

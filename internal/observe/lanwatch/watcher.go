@@ -43,6 +43,7 @@ const (
 type Settings struct {
 	VIPs    []netip.Prefix
 	Routers []netip.Addr // The answers of these and of the host's gateways are proxy ARP, and do not count.
+	Nodes   []netip.Addr // These hosts are no routers, although OSPF can make them next hops.
 	VRF     vrf.Name
 }
 
@@ -215,8 +216,10 @@ func (w *Watcher) noteAnswers(answers []answer, gateways []netip.Addr) {
 	}
 	isVIP := func(gateway netip.Addr) bool { return w.onLink[hostPrefix(gateway)] != nil }
 	routers := hostnet.ReadMACs(slices.DeleteFunc(slices.Concat(gateways, w.settings.Routers), isVIP))
+	nodes := hostnet.ReadMACs(w.settings.Nodes)
 	for _, a := range answers {
-		if !slices.ContainsFunc(routers, func(mac net.HardwareAddr) bool { return slices.Equal(mac, a.mac) }) {
+		isSender := func(mac net.HardwareAddr) bool { return slices.Equal(mac, a.mac) }
+		if slices.ContainsFunc(nodes, isSender) || !slices.ContainsFunc(routers, isSender) {
 			w.onLink[hostPrefix(a.address)].answered = true
 		}
 	}

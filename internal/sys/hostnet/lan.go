@@ -73,7 +73,8 @@ func WatchAddresses(ctx context.Context, changed func()) {
 	}
 }
 
-// ReadGateways lists the next hops of the routes in all tables. After an error, some are missing.
+// ReadGateways lists the next hops of the routes in all tables. It leaves out host routes, whose next hop is often the host that has the
+// address, and no router. After an error, some are missing.
 func ReadGateways() (gateways []netip.Addr) {
 	add := func(ip net.IP) {
 		if gateway := ipaddr.Of(ip); gateway.IsValid() && !slices.Contains(gateways, gateway) {
@@ -81,6 +82,11 @@ func ReadGateways() (gateways []netip.Addr) {
 		}
 	}
 	visit := func(route netlink.Route) bool {
+		if route.Dst != nil {
+			if ones, bits := route.Dst.Mask.Size(); ones > 0 && ones == bits {
+				return true
+			}
+		}
 		add(route.Gw)
 		for _, hop := range route.MultiPath {
 			add(hop.Gw)
