@@ -56,19 +56,21 @@ func (w *waiter) wait(cmd *cobra.Command, limit time.Duration, failure string) (
 		now := time.Now()
 		hasTime := limit-now.Sub(began) > pollInterval
 		obstacles := w.obstacles()
-		awaitsNodes := slices.ContainsFunc(obstacles, w.failsOn) || (len(obstacles) > 0 && hasTime && now.Sub(began) < obstacleGrace)
+		others, obstructed := w.otherPrograms()
+		awaitsNodes := slices.ContainsFunc(obstacles, w.failsOn) || (len(obstacles)+len(others) > 0 && hasTime && now.Sub(began) < obstacleGrace)
 		if len(pending) > 0 || (awaitsNodes && len(w.undone) == 0) {
 			lastPending = now
 			reporter.report(append(control.DescribeAwaitedObstacles(obstacles), pending...), w.describeServing, now)
-			return append(control.DescribeObstacles(obstacles), pending...), nil
+			return slices.Concat(control.DescribeObstacles(obstacles), pending, others), nil
 		}
-		if len(w.undone) > 0 { // waiting cannot help: the node is not tried again without another command
-			cmd.PrintErrf("%s:\n  %s\n", failure, firstAndCount(w.undone))
+		// Waiting cannot help: a node is not tried again without another command, and another program does not go by itself.
+		if lasting := slices.Concat(w.undone, obstructed); len(lasting) > 0 {
+			cmd.PrintErrf("%s:\n  %s\n", failure, firstAndCount(lasting))
 			return nil, &exitError{exitNo, nil}
 		}
 		// The evidence lags behind the routes. Wait briefly for it, but never fail the command for its absence.
 		result = verify(w.affected)
-		result.unverified = append(control.DescribeObstacles(obstacles), result.unverified...)
+		result.unverified = slices.Concat(others, control.DescribeObstacles(obstacles), result.unverified)
 		const unconfirmed = "neither probes nor clients have confirmed the routes yet"
 		graceEnd := lastPending.Add(w.grace())
 		if hasTime && graceEnd.Sub(now) > progressInterval {
@@ -101,9 +103,7 @@ func (w *waiter) poll(ctx context.Context) (pending []string, err error) {
 			return pending, nil
 		}
 	}
-	if err := w.selectAffected(ctx); err != nil {
-		return nil, err
-	}
+	w.selectAffected()
 	if w.drain {
 		return w.failingServices(), nil
 	}
@@ -119,7 +119,7 @@ func (w *waiter) poll(ctx context.Context) (pending []string, err error) {
 	return append(pending, w.failingServices()...), w.checkShiftInForce()
 }
 
-func (w *waiter) selectAffected(ctx context.Context) error {
+func (w *waiter) selectAffected() {
 	subject := newScope(&w.status, w.subject).withColocated(w.status.Groups)
 	w.affected = nil
 	for _, s := range w.status.Services {
@@ -134,7 +134,6 @@ func (w *waiter) selectAffected(ctx context.Context) error {
 			w.affected = append(w.affected, s)
 		}
 	}
-	return nil
 }
 
 // targetRefusal explains why the target of a switch is not elected. It returns nil if the target is elected.

@@ -44,10 +44,12 @@ func (w *waiter) warnOfObstacles(cmd *cobra.Command) []control.Obstacle {
 		return nil // The override has been applied all the same.
 	}
 	w.status = status
+	w.selectAffected()
+	others, _ := w.otherPrograms()
 	lasting := slices.DeleteFunc(w.obstacles(), func(o control.Obstacle) bool {
 		return o.Starting || o.Reason.Code == services.CodeBlocked
 	})
-	for _, sentence := range control.DescribeObstacles(lasting) {
+	for _, sentence := range append(control.DescribeObstacles(lasting), others...) {
 		cmd.PrintErrln("warning:", sentence)
 	}
 	return lasting

@@ -120,7 +120,7 @@ type Effects struct {
 	OpenPaths []cluster.ProbedSites
 	// WatchClients asks package clientwatch to start, change or stop watching the clients' traffic at some VIPs.
 	WatchClients map[netip.Prefix]clientwatch.Request
-	// AskLAN says for some VIPs whether to ask the LAN for another host that has them. See lanwatch.Watcher.SetAsking.
+	// AskLAN says for some VIPs whether a decision waits for the LAN's answer. See lanwatch.Watcher.SetAsking.
 	AskLAN map[netip.Prefix]bool
 	// Recount asks package forward to count this host's connections to the VIPs again, for `keep_connections`.
 	Recount bool

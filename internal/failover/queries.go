@@ -123,6 +123,8 @@ func (s *service) status(drills *drill.Runner) status.Service {
 	out.SteppedDownSince = s.alarms.SteppedDownSince
 	out.UndoneSince = s.alarms.UndoneSince
 	out.OtherProgramSince = s.alarms.OtherProgramSince
+	out.ClaimedSince = s.alarms.ClaimedSince
+	out.Claimant, _ = s.otherProgram.Claimant()
 	out.ClientsSince = s.alarms.ClientsSince
 	out.LANFaultAt = s.alarms.LANFaultAt
 	out.PartialLoss = s.alarms.PartialLoss

@@ -76,7 +76,7 @@ func (e *Engine) requestServerTests(s *service) {
 	}
 }
 
-// updateLANRequests tells package lanwatch whether to ask the LAN for the service's VIPs.
+// updateLANRequests tells package lanwatch at which pace to ask the LAN for the service's VIPs.
 func (e *Engine) updateLANRequests(s *service) {
 	if asks, changed := s.otherProgram.UpdateAsking(); changed {
 		for _, vip := range s.view.VIPs() {
@@ -96,6 +96,8 @@ func (e *Engine) updateReadiness(s *service) {
 func (e *Engine) trackAlarms(s *service) {
 	isLeft := s.otherProgram.IsLeftToOwner()
 	s.view.TrackSince(&s.alarms.OtherProgramSince, isLeft)
+	_, isClaimed := s.otherProgram.Claimant()
+	s.view.TrackSince(&s.alarms.ClaimedSince, isClaimed)
 	current := s.status(e.drills)
 	own := cluster.ServiceState{State: s.last.State}
 	own.Clients, own.SpotChecks = s.serving.Evidence()

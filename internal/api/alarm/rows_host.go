@@ -58,6 +58,7 @@ func hostRows() []Row {
 			Code: "host", Severity: Warning, Scope: OneNode, Headline: Healthy, FromDrift: false,
 			Follows: nil,
 			Grade:   GradeOwnCheck, Command: "rhid doctor",
+			Variants: []Variant{otherProgramVariant()},
 			English: Text{
 				Title: "The host is not set up for VIPs",
 				Meaning: "A sysctl, the return route or a listener is unsuitable for VIPs, a router redirects clients on this link, " +

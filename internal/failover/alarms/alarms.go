@@ -62,6 +62,7 @@ type Recorder struct {
 	UndoneSince      time.Time // when some node took the service back after a failed move
 
 	OtherProgramSince time.Time // since when no node announces, and another program has the VIP on a LAN
+	ClaimedSince      time.Time // since when any host has the VIP on a LAN, even if a node announces
 
 	StillNeeded      []string // the drained nodes whose route the clients still need
 	StillNeededSince time.Time

@@ -37,7 +37,11 @@ type Detector struct {
 	releasedAt   time.Time     // when a live peer last said that its host is no longer the owner
 	unownedSince time.Time     // since when this node announces, and knows of no owner
 
-	isReplaced       bool // The cluster has the service to itself, so this node does not look for an owner.
+	unprovenSince time.Time     // since when no node announces, and nothing shows that the owner serves
+	isDismissed   bool          // The owner is taken to serve nobody, so this node does not wait for it.
+	lastWord      services.Code // the last state of the node on the owner's host, unless its health check was failing
+
+	isReplaced       bool // The cluster has the service to itself, so an answer on the LAN only raises an alarm.
 	hasStoppedAsking bool // what package lanwatch was last told about isReplaced
 
 	// These are the conclusions. Each evaluation computes them again.
@@ -64,7 +68,7 @@ func (s *Detector) Observe(signs map[netip.Prefix]lanwatch.Sign) (changed bool) 
 	return s.sign != before
 }
 
-// UpdateAsking returns whether package lanwatch should ask for the VIPs, and whether that has changed since the last call.
+// UpdateAsking returns whether package lanwatch should ask for the VIPs at its full pace, and whether that has changed since the last call.
 func (s *Detector) UpdateAsking() (asks, changed bool) {
 	changed = s.hasStoppedAsking != s.isReplaced
 	s.hasStoppedAsking = s.isReplaced
@@ -74,9 +78,23 @@ func (s *Detector) UpdateAsking() (asks, changed bool) {
 // Owner returns the owner that this node has seen itself.
 func (s *Detector) Owner() cluster.Owner { return s.owner }
 
-// OwnerIsElsewhere reports whether another host is the owner.
+// OwnerIsElsewhere reports whether another host is the owner, even one that has been dismissed.
 func (s *Detector) OwnerIsElsewhere() bool {
-	return s.owner == cluster.OwnerIsOtherHost || s.ownerPeer != ""
+	return s.owner == cluster.OwnerIsOtherHost || s.ownerPeer != "" || s.isDismissed
+}
+
+// Claimant reports whether any host claims the VIP, whether or not it serves. The node is "" if no live node runs on that host.
+func (s *Detector) Claimant() (node string, exists bool) {
+	switch {
+	case s.sign == lanwatch.Here:
+		return s.view.Node.Self(), true
+	case s.ownerPeer != "":
+		return s.ownerPeer, true
+	case s.sign == lanwatch.AnsweredByNode: // A live node would say so itself. Its host has the wrong sysctls, which has its own alarm.
+		return "", s.missesCandidate()
+	default:
+		return "", s.sign == lanwatch.Answered
+	}
 }
 
 // WasHere reports whether this host has been the owner since this node started.
@@ -90,12 +108,15 @@ func (s *Detector) Update() {
 	hadOwner := s.owner != "" || s.ownerPeer != ""
 	hasReleased := s.trackOwnerPeer()
 	s.trackReplacement()
+	s.trackProof()
 	s.owner = ""
 	switch {
 	case s.sign == lanwatch.Here:
 		s.owner = cluster.OwnerIsSender
-	case s.isReplaced || s.view.Within(s.releasedAt, timing.OwnerRelease):
-	case s.sign == lanwatch.Answered, s.sign == lanwatch.Unasked && s.probesReachOwner(hadOwner):
+	case s.isReplaced || s.isDismissed || s.view.Within(s.releasedAt, timing.OwnerRelease):
+	case s.isAnswered(), s.sign == lanwatch.Unasked && s.probesReachOwner(hadOwner):
+		s.owner = cluster.OwnerIsOtherHost
+	case s.ownerPeer != "" && s.lastWord == "": // That peer cannot probe its own host, and would otherwise page.
 		s.owner = cluster.OwnerIsOtherHost
 	}
 	s.wasSeen = s.wasSeen || s.owner != "" || s.ownerPeer != ""
@@ -110,11 +131,18 @@ func (s *Detector) Update() {
 // is the only sign of an owner whose VIP is in no subnet of this host. A new owner must be a host without rhid. One that is known already
 // may answer path probes too, because its daemon is starting or has just ended.
 func (s *Detector) probesReachOwner(isKnown bool) bool {
-	hasNotReported := func(node string) bool {
+	return s.evidence.AnotherHostAnswers() && (isKnown || !s.evidence.ReachesAnyNode()) && s.missesCandidate()
+}
+
+// missesCandidate reports whether another candidate has not reported, or has ended.
+func (s *Detector) missesCandidate() bool {
+	return slices.ContainsFunc(s.view.Model.Conf.Order, func(node string) bool {
 		return node != s.view.Node.Self() && s.view.PeerState(node).Fitness == services.Unknown
-	}
-	return s.evidence.AnotherHostAnswers() && (isKnown || !s.evidence.ReachesAnyNode()) &&
-		slices.ContainsFunc(s.view.Model.Conf.Order, hasNotReported)
+	})
+}
+
+func (s *Detector) isAnswered() bool {
+	return s.sign == lanwatch.Answered || s.sign == lanwatch.AnsweredByNode
 }
 
 // trackOwnerPeer finds the live peer whose host is the owner, and reports whether a live peer has just ceased to be that.
@@ -138,7 +166,7 @@ func (s *Detector) trackOwnerPeer() (hasReleased bool) {
 //
 // An announcer that has seen an owner goes on for a while, because keepalived may be moving the address to a host that runs no rhid.
 func (s *Detector) trackReplacement() {
-	s.view.TrackSince(&s.unownedSince, s.wasSeen && s.last.Act.Announcing() && s.sign < lanwatch.Answered)
+	s.view.TrackSince(&s.unownedSince, s.wasSeen && s.last.Act.Announcing() && (s.sign < lanwatch.Answered || s.isDismissed))
 	switch {
 	case s.sign == lanwatch.Here || s.ownerPeer != "":
 		s.isReplaced = false
@@ -162,15 +190,16 @@ func (s *Detector) peerAnnouncesBesideOwner() bool {
 
 // yieldsToOwner decides whether this node leaves a service to the host on which another program has its address.
 //
-// The node waits, and does not announce, until the owner falls silent or its ports stop answering. If the owner's host runs a node, that
-// node announces first, which moves no client. This node is then its standby: it takes over at once if that node fails or is drained, but
-// it does not fail back. If that node only stops or loses its route, the other program still has the clients, so this node waits again.
+// The node waits, and does not announce, until the owner falls silent, its ports stop answering, or it is dismissed. If the owner's host
+// runs a node, that node announces first, which moves no client. This node is then its standby: it takes over at once if that node fails or
+// is drained, but it does not fail back. If that node only stops or loses its route, the other program still has the clients, so this node
+// waits again.
 //
 // Without this rule, a standby that goes live first would take the VIP from keepalived's master, and reset every connection.
 //
 // Scripts: keepalived-keeps-vip, keepalived-beside-rhid.
 func (s *Detector) yieldsToOwner() (waits, follows bool) {
-	isFree := s.isReplaced || s.owner == cluster.OwnerIsSender || s.last.Act.Announcing()
+	isFree := s.isReplaced || s.isDismissed || s.owner == cluster.OwnerIsSender || s.last.Act.Announcing()
 	if isFree || s.peerAnnouncesBesideOwner() || s.evidence.HasLostPort() {
 		return false, false
 	}
@@ -212,9 +241,10 @@ func (s *Detector) Describe(state *services.State) {
 func (s *Detector) IsLeftToOwner() bool {
 	// A peer that refuses this node answers no path probe either, so the service probes cannot tell it from a host without rhid.
 	mayBePeer := s.sign == lanwatch.Unasked && s.view.Node.Clustered() && s.view.Node.Cluster.Refusal() != ""
-	hasOwner := s.owner != "" && !mayBePeer
+	hasOwner := mayServe(s.owner, s.last.State.Code) && !mayBePeer
 	for peer := range s.view.Node.LivePeers {
-		hasOwner = hasOwner || peer.Service(s.view.Name).Owner != ""
+		state := peer.Service(s.view.Name)
+		hasOwner = hasOwner || mayServe(state.Owner, state.Code)
 	}
 	return hasOwner && len(s.view.Exporters()) == 0 && (s.view.Remote || !s.evidence.HasLostPort())
 }

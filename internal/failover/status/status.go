@@ -58,6 +58,8 @@ type Service struct {
 	UndoneSince      time.Time // when some node took the service back, because clients failed at its successor
 
 	OtherProgramSince time.Time // since when no node announces, and another program has the VIP on a LAN
+	ClaimedSince      time.Time // since when any host has the VIP on a LAN, even if a node announces
+	Claimant          string    // the live node on that host, if any
 
 	PartialLoss PartialLoss
 	BehindProxy BehindProxy

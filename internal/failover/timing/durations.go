@@ -263,4 +263,8 @@ const (
 	OwnerRelease = time.Second
 	// OwnerMove is how long keepalived may take to move an address to another host.
 	OwnerMove = 10 * time.Second
+	// OwnerGoesLive is how long a node waits for an owner that is not shown to serve, so that the node on that host can go live.
+	OwnerGoesLive = 30 * time.Second
+	// OwnerWayBack replaces OwnerGoesLive if the node on that host was healthy when it ended, so that the other nodes can be stopped too.
+	OwnerWayBack = 5 * time.Minute
 )

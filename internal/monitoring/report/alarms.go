@@ -29,8 +29,8 @@ func (s *Snapshot) Raised() []control.Alarm {
 		out = append(out, lostRoutes(r)...)
 		out = append(out, shiftAlarms(r)...)
 		out = append(out, drainAlarms(r, s.Now)...)
+		out = append(out, otherProgramAlarm(r, s.Now)...)
 		if !r.OtherProgramSince.IsZero() { // The other program answers no path probe.
-			out = append(out, otherProgramAlarm(r, s.Now)...)
 			continue
 		}
 		if disturbed[r.Model.Name] || slices.ContainsFunc(r.SpotChecks, cluster.SpotCheck.IsFailure) || r.PartialLoss.Lasts {
@@ -60,18 +60,6 @@ func alarmAt(r *Service, node, code string, since time.Time, detail string) cont
 	a.What += "@" + node
 	a.AffectedNode = node
 	return a
-}
-
-// otherProgramAlarm returns a warning while the cluster leaves a service to keepalived or the like, so that a forgotten address cannot keep
-// it waiting unnoticed.
-func otherProgramAlarm(r *Service, now time.Time) []control.Alarm {
-	if now.Sub(r.OtherProgramSince) < AlarmAfter {
-		return nil
-	}
-	detail := "no node announces " + r.Model.Name + ", because another program such as keepalived has its VIP; " +
-		"go live on the host that has the address, or stop that program"
-	what := control.HostOtherProgram + " " + r.Model.Name
-	return []control.Alarm{{Code: control.AlarmHost, What: what, Service: r.Model.Name, Since: r.OtherProgramSince, Detail: detail}}
 }
 
 // lostRoutes returns an alarm for each announcing node whose route all of this node's routers have lost:

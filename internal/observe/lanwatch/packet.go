@@ -29,6 +29,7 @@ const (
 	discoverySize      = 24 // of either message, without options
 	targetOffset       = 8
 	sourceLinkAddress  = "\x01\x01" // the type and length of that option
+	targetLinkAddress  = "\x02\x01"
 	ethernetAddressLen = 6
 )
 
@@ -46,18 +47,22 @@ func buildRequest(fromMAC net.HardwareAddr, from, target netip.Addr) (packet []b
 	return header.Packet(message), slices.Concat([]byte{0x33, 0x33}, group[12:])
 }
 
-// parseAnswer returns the address that an ARP reply or a neighbour advertisement claims.
-func parseAnswer(packet []byte) (address netip.Addr, ok bool) {
+// parseAnswer returns the address that an ARP reply or a neighbour advertisement claims, and the MAC address that it gives, if any.
+func parseAnswer(packet []byte) (a answer, ok bool) {
 	if len(packet) >= arpSize && bytes.HasPrefix(packet, []byte(arpHeader+arpReply)) {
-		sender := packet[len(arpHeader+arpReply)+ethernetAddressLen:]
-		return netip.AddrFrom4([4]byte(sender)), true
+		sender := packet[len(arpHeader+arpReply):]
+		return answer{address: netip.AddrFrom4([4]byte(sender[ethernetAddressLen:])), mac: slices.Clone(sender[:ethernetAddressLen])}, true
 	}
 	if len(packet) < ipv6HeaderSize+discoverySize || packet[0]>>4 != 6 {
-		return address, false
+		return a, false
 	}
 	message := packet[ipv6HeaderSize:]
 	if packet[nextHeaderOffset] != unix.IPPROTO_ICMPV6 || packet[hopLimitOffset] != onLinkHopLimit || message[0] != advertisement {
-		return address, false
+		return a, false
 	}
-	return netip.AddrFrom16([16]byte(message[targetOffset:])), true
+	a.address = netip.AddrFrom16([16]byte(message[targetOffset:]))
+	if option, found := bytes.CutPrefix(message[discoverySize:], []byte(targetLinkAddress)); found && len(option) >= ethernetAddressLen {
+		a.mac = slices.Clone(option[:ethernetAddressLen])
+	}
+	return a, true
 }

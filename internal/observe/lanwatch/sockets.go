@@ -27,7 +27,8 @@ type sockets map[uint16]int
 type answer struct {
 	address netip.Addr
 	link    int
-	mac     net.HardwareAddr
+	sender  net.HardwareAddr // of the frame
+	mac     net.HardwareAddr // to which clients are told to send. A VRRP router may have its virtual MAC address only here.
 }
 
 func openSockets() (sockets, error) {
@@ -79,8 +80,10 @@ func (s sockets) receive() (answers []answer) {
 			if err != nil || !isPacket {
 				break
 			}
-			if address, ok := parseAnswer(buffer[:size]); ok {
-				answers = append(answers, answer{address: address, link: sender.Ifindex, mac: slices.Clone(sender.Addr[:ethernetAddressLen])})
+			if a, ok := parseAnswer(buffer[:size]); ok {
+				a.link = sender.Ifindex
+				a.sender = slices.Clone(sender.Addr[:ethernetAddressLen])
+				answers = append(answers, a)
 			}
 		}
 	}

@@ -24,20 +24,25 @@ type Sign uint8
 
 // The signs.
 const (
-	Unasked  Sign = iota // The VIP is in no subnet of this host, or nobody wants to know.
-	Silent               // No host on the LAN answers for it.
-	Asking               // It is too early to tell.
-	Answered             // Another host answers for it.
-	Here                 // It is an address on one of this host's LAN links.
+	Unasked        Sign = iota // The VIP is in no subnet of this host.
+	Silent                     // No host on the LAN answers for it.
+	Asking                     // It is too early to tell.
+	Answered                   // Something answers for it that is not known as a router or a node.
+	AnsweredByNode             // The host of another node answers for it.
+	Here                       // It is an address on one of this host's LAN links.
 )
 
 // The pace of the requests is counted in rounds, so that a pause of this process does not look like another host's silence.
 const (
 	round        = 100 * time.Millisecond
-	answeredRest = 2  // rounds between the requests to a host that answers
-	silentRest   = 10 // rounds between the requests that nobody answers
-	maxMisses    = 4  // unanswered requests in a row after which a VIP is Silent
+	slowRound    = time.Second // for the VIPs on which no decision waits
+	answeredRest = 2           // rounds between the requests to a host that answers
+	silentRest   = 10          // rounds between the requests that nobody answers
+	maxMisses    = 4           // unanswered requests in a row after which a VIP is Silent
 )
+
+// gatewaysLifetime limits how often the routing tables are read, because they can be large.
+const gatewaysLifetime = 10 * time.Second
 
 // Settings are the parts of the configuration that a Watcher needs.
 type Settings struct {
@@ -55,27 +60,30 @@ type Watcher struct {
 
 	mu       sync.Mutex
 	settings Settings
-	unwanted map[netip.Prefix]bool // see SetAsking
+	slow     map[netip.Prefix]bool // see SetAsking
 	here     map[netip.Prefix]bool
 	onLink   map[netip.Prefix]*inquiry
 	signs    map[netip.Prefix]Sign
 	stale    bool // The host's addresses have changed.
+
+	gateways       []netip.Addr
+	gatewaysReadAt time.Time
 }
 
 // inquiry is the series of requests for one VIP.
 type inquiry struct {
-	from     hostnet.LANAddress
-	sign     Sign
-	misses   int  // requests since the last answer
-	rest     int  // rounds until the next request
-	answered bool // since the last round
+	from   hostnet.LANAddress
+	sign   Sign
+	misses int  // requests since the last answer
+	rest   int  // rounds until the next request
+	answer Sign // the highest since the last round, or Unasked
 }
 
 // advance passes one round, and reports whether a request is due.
 func (q *inquiry) advance() (isDue bool) {
 	switch {
-	case q.answered:
-		*q = inquiry{from: q.from, sign: Answered, rest: answeredRest - 1}
+	case q.answer != Unasked:
+		*q = inquiry{from: q.from, sign: q.answer, rest: answeredRest - 1}
 	case q.misses >= maxMisses && q.sign != Silent:
 		q.sign = Silent
 		q.rest = silentRest - 1
@@ -94,7 +102,7 @@ func (q *inquiry) advance() (isDue bool) {
 
 // New returns a watcher without VIPs.
 func New(log *slog.Logger) *Watcher {
-	return &Watcher{log: log, changed: make(chan struct{}, 1), wake: make(chan struct{}, 1), unwanted: map[netip.Prefix]bool{}}
+	return &Watcher{log: log, changed: make(chan struct{}, 1), wake: make(chan struct{}, 1), slow: map[netip.Prefix]bool{}}
 }
 
 // Configure replaces the VIPs. When it returns, Signs has every new VIP that is Here or must be asked for.
@@ -102,21 +110,22 @@ func (w *Watcher) Configure(settings Settings) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.settings = settings
-	clear(w.unwanted)
+	clear(w.slow)
 	w.readAddresses()
 	w.publish()
 	signal(w.wake)
 }
 
-// SetAsking says for some VIPs whether the LAN is asked. It is for all of them after Configure.
+// SetAsking says for some VIPs whether a decision waits for the LAN's answer, as it does for all of them after Configure. The others are
+// asked for at a tenth of the pace, which is enough for an alarm.
 func (w *Watcher) SetAsking(changes map[netip.Prefix]bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for vip, wanted := range changes {
-		if q := w.onLink[vip]; q != nil && w.unwanted[vip] {
+		if q := w.onLink[vip]; q != nil && wanted && w.slow[vip] {
 			*q = inquiry{from: q.from, sign: Asking}
 		}
-		w.unwanted[vip] = !wanted
+		w.slow[vip] = !wanted
 	}
 	if len(w.onLink) > 0 {
 		w.publish()
@@ -134,7 +143,7 @@ func (w *Watcher) Signs() map[netip.Prefix]Sign {
 	return w.signs
 }
 
-// Run watches until ctx ends. While no VIP must be asked for, it has no packet socket and no timer.
+// Run watches until ctx ends. While no VIP is in a subnet of this host, it has no packet socket and no timer.
 func (w *Watcher) Run(ctx context.Context) error {
 	go hostnet.WatchAddresses(ctx, func() {
 		w.mu.Lock()
@@ -148,7 +157,7 @@ func (w *Watcher) Run(ctx context.Context) error {
 			return nil
 		case <-w.wake:
 		}
-		if w.refresh() {
+		if w.refresh() > 0 {
 			w.ask(ctx)
 		}
 	}
@@ -161,25 +170,25 @@ func (w *Watcher) ask(ctx context.Context) {
 		w.log.Warn("rhid cannot ask whether another host has a VIP on the LAN; it needs CAP_NET_RAW", "error", err)
 	}
 	defer sockets.close()
-	gateways := hostnet.ReadGateways()
-	next := time.After(0)
-	for {
+	var lastRound, lastSlowRound time.Time
+	for period := w.refresh(); period > 0; period = w.refresh() {
 		select {
 		case <-ctx.Done():
 			return
 		case <-w.wake:
-		case <-next:
-			w.runRound(sockets, gateways)
-			next = time.After(round)
-		}
-		if !w.refresh() {
-			return
+		case <-time.After(period - time.Since(lastRound)):
+			lastRound = time.Now()
+			includesSlow := lastRound.Sub(lastSlowRound) >= slowRound
+			if includesSlow {
+				lastSlowRound = lastRound
+			}
+			w.runRound(sockets, includesSlow)
 		}
 	}
 }
 
-// refresh reads the host's addresses if they have changed, and reports whether some VIP must be asked for.
-func (w *Watcher) refresh() (asks bool) {
+// refresh reads the host's addresses if they have changed. It returns the time between rounds, or 0 if no VIP must be asked for.
+func (w *Watcher) refresh() (period time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.stale {
@@ -187,18 +196,21 @@ func (w *Watcher) refresh() (asks bool) {
 		w.publish()
 	}
 	for vip := range w.onLink {
-		asks = asks || !w.unwanted[vip]
+		if !w.slow[vip] {
+			return round
+		}
+		period = slowRound
 	}
-	return asks
+	return period
 }
 
-func (w *Watcher) runRound(sockets sockets, gateways []netip.Addr) {
+func (w *Watcher) runRound(sockets sockets, includesSlow bool) {
 	answers := sockets.receive()
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.noteAnswers(answers, gateways)
+	w.noteAnswers(answers)
 	for vip, q := range w.onLink {
-		if !w.unwanted[vip] && q.advance() {
+		if (includesSlow || !w.slow[vip]) && q.advance() {
 			sockets.request(q.from, vip.Addr())
 		}
 	}
@@ -206,7 +218,7 @@ func (w *Watcher) runRound(sockets sockets, gateways []netip.Addr) {
 }
 
 // noteAnswers marks the VIPs for which another host than a router has answered.
-func (w *Watcher) noteAnswers(answers []answer, gateways []netip.Addr) {
+func (w *Watcher) noteAnswers(answers []answer) {
 	answers = slices.DeleteFunc(answers, func(a answer) bool {
 		q := w.onLink[hostPrefix(a.address)]
 		return q == nil || q.from.Link != a.link
@@ -214,14 +226,29 @@ func (w *Watcher) noteAnswers(answers []answer, gateways []netip.Addr) {
 	if len(answers) == 0 {
 		return
 	}
+	if time.Since(w.gatewaysReadAt) > gatewaysLifetime {
+		w.gateways = hostnet.ReadGateways()
+		w.gatewaysReadAt = time.Now()
+	}
 	isVIP := func(gateway netip.Addr) bool { return w.onLink[hostPrefix(gateway)] != nil }
-	routers := hostnet.ReadMACs(slices.DeleteFunc(slices.Concat(gateways, w.settings.Routers), isVIP))
+	routers := hostnet.ReadMACs(slices.DeleteFunc(slices.Concat(w.gateways, w.settings.Routers), isVIP))
 	nodes := hostnet.ReadMACs(w.settings.Nodes)
 	for _, a := range answers {
-		isSender := func(mac net.HardwareAddr) bool { return slices.Equal(mac, a.mac) }
-		if slices.ContainsFunc(nodes, isSender) || !slices.ContainsFunc(routers, isSender) {
-			w.onLink[hostPrefix(a.address)].answered = true
-		}
+		q := w.onLink[hostPrefix(a.address)]
+		q.answer = max(q.answer, a.classify(nodes, routers))
+	}
+}
+
+// classify returns the sign that an answer gives, or Unasked for a router's.
+func (a *answer) classify(nodes, routers []net.HardwareAddr) Sign {
+	isSource := func(mac net.HardwareAddr) bool { return slices.Equal(mac, a.sender) || slices.Equal(mac, a.mac) }
+	switch {
+	case slices.ContainsFunc(nodes, isSource):
+		return AnsweredByNode
+	case slices.ContainsFunc(routers, isSource):
+		return Unasked
+	default:
+		return Answered
 	}
 }
 
@@ -257,9 +284,7 @@ func (w *Watcher) publish() {
 		signs[vip] = Here
 	}
 	for vip, q := range w.onLink {
-		if !w.unwanted[vip] {
-			signs[vip] = q.sign
-		}
+		signs[vip] = q.sign
 	}
 	if !maps.Equal(signs, w.signs) {
 		w.signs = signs

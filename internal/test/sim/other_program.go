@@ -25,9 +25,13 @@ func (e *engines) setOwner(owner *Host, on bool) {
 func (e *engines) observeLAN(h *Host) failover.LANObserved {
 	signs := failover.LANObserved{}
 	for _, vip := range e.w.VIPs {
-		if e.w.owner == h {
+		switch owner := e.w.owner; {
+		case owner == nil || owner.Site != h.Site:
+		case owner == h:
 			signs[vip.Prefix] = lanwatch.Here
-		} else if e.w.owner != nil && e.w.owner.Site == h.Site {
+		case owner.On:
+			signs[vip.Prefix] = lanwatch.AnsweredByNode
+		default: // Something else answers in its place.
 			signs[vip.Prefix] = lanwatch.Answered
 		}
 	}
