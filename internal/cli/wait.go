@@ -56,12 +56,17 @@ func (w *waiter) wait(cmd *cobra.Command, limit time.Duration, failure string) (
 		now := time.Now()
 		hasTime := limit-now.Sub(began) > pollInterval
 		obstacles := w.obstacles()
-		others, obstructed := w.otherPrograms()
-		awaitsNodes := slices.ContainsFunc(obstacles, w.failsOn) || (len(obstacles)+len(others) > 0 && hasTime && now.Sub(began) < obstacleGrace)
+		others := describeOtherPrograms(w.otherPrograms())
+		mayEnd := len(obstacles)+len(others) > 0 && hasTime && now.Sub(began) < obstacleGrace
+		awaitsNodes := mayEnd || slices.ContainsFunc(obstacles, w.failsOn)
 		if len(pending) > 0 || (awaitsNodes && len(w.undone) == 0) {
 			lastPending = now
 			reporter.report(append(control.DescribeAwaitedObstacles(obstacles), pending...), w.describeServing, now)
 			return slices.Concat(control.DescribeObstacles(obstacles), pending, others), nil
+		}
+		obstructed, err := w.obstructions(cmd.Context())
+		if err != nil {
+			return nil, err
 		}
 		// Waiting cannot help: a node is not tried again without another command, and another program does not go by itself.
 		if lasting := slices.Concat(w.undone, obstructed); len(lasting) > 0 {

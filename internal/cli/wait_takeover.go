@@ -45,7 +45,7 @@ func (w *waiter) warnOfObstacles(cmd *cobra.Command) []control.Obstacle {
 	}
 	w.status = status
 	w.selectAffected()
-	others, _ := w.otherPrograms()
+	others := describeOtherPrograms(w.otherPrograms())
 	lasting := slices.DeleteFunc(w.obstacles(), func(o control.Obstacle) bool {
 		return o.Starting || o.Reason.Code == services.CodeBlocked
 	})

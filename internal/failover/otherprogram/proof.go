@@ -42,7 +42,7 @@ func (s *Detector) trackProof() {
 // dismissesOwner decides whether this node stops waiting for an owner that is not shown to serve.
 //
 // An owner is shown to serve if it accepts service probes, or if a live node on its host passes the health check. Any other owner is
-// dismissed once its service probes have failed for `loss_time`, and without ports at once. Only the host of a candidate that does not run
+// dismissed once its service probes have failed for `loss_time`, or at once if there are none. Only the host of a candidate that does not run
 // gets longer, unless it refuses the probes: 30 s to go live, or 5 minutes if that node was healthy when it ended, as on the way back.
 //
 // Without this rule, a router's proxy ARP or a retired host would keep the VIP unannounced for good.
@@ -55,7 +55,7 @@ func (s *Detector) dismissesOwner() bool {
 		return true
 	case s.lastWord == services.CodeStopping, s.lastWord != "" && s.sign == lanwatch.AnsweredByNode:
 		return s.view.Elapsed(s.unprovenSince, timing.OwnerWayBack)
-	case facts.AnyPath(failsProbes) && !s.mayBeCandidate():
+	case (!s.hasProbes() || facts.AnyPath(failsProbes)) && !s.mayBeCandidate():
 		return true
 	default:
 		return s.view.Elapsed(s.unprovenSince, timing.OwnerGoesLive)
@@ -66,17 +66,20 @@ func (s *Detector) dismissesOwner() bool {
 // a probe tells it from a router.
 func (s *Detector) mayBeCandidate() bool {
 	answers := func(p *observed.Path) bool { return p.Service.Answered != 0 }
-	return s.ownerPeer == "" && s.missesCandidate() && (s.sign == lanwatch.AnsweredByNode || s.evidence.Facts().AnyPath(answers))
+	mayBeHost := s.sign == lanwatch.AnsweredByNode || !s.hasProbes() || s.evidence.Facts().AnyPath(answers)
+	return s.ownerPeer == "" && s.missesCandidate() && mayBeHost
 }
+
+func (s *Detector) hasProbes() bool { return s.view.Node.Clustered() && s.view.Node.Model.Config.Cluster.PathProbes }
 
 // acceptsProbes reports whether some port accepts service probes, and none refuses them. The silence of the others may be an access list's.
 func acceptsProbes(p *observed.Path) bool {
 	return p.Service.Answered&^pathprobe.Echo != 0 && p.Service.Refused == 0
 }
 
-// refusesProbes reports whether a port has refused service probes for `loss_time`, and no port accepts them.
+// refusesProbes reports whether a port refuses service probes, and no port accepts them.
 func refusesProbes(p *observed.Path) bool {
-	return p.Service.Refused&p.Service.Confirmed != 0 && p.Service.Answered&^pathprobe.Echo == 0
+	return p.Service.Refused != 0 && p.Service.Answered&^pathprobe.Echo == 0
 }
 
 // failsProbes reports whether further service probes are not expected to show that the owner serves. Without ports, they never can.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -19,8 +20,8 @@ const (
 	pairOverBGP = `cluster: {key_file: /var/lib/rhid/gossip.keys}
 bgp: {asn: 65010}
 nodes:
-  - {name: lb1, address: 10.1.0.11, routers: [{address: 10.1.0.1, asn: 65000, bfd: {}}]}
-  - {name: lb2, address: 10.1.0.12, routers: [{address: 10.1.0.1, asn: 65000, bfd: {}}]}
+  - {name: lb1, address: 10.1.0.11, routers: [{address: 10.1.0.1, asn: 65000}]}
+  - {name: lb2, address: 10.1.0.12, routers: [{address: 10.1.0.1, asn: 65000}]}
 `
 	pairOverOSPF = `cluster: {key_file: /var/lib/rhid/gossip.keys}
 kernel:
@@ -32,9 +33,9 @@ nodes:
 	firstNode = `cluster: {key_file: /var/lib/rhid/gossip.keys}
 bgp: {asn: 65010}
 nodes:
-  - {name: lb1, address: 10.1.0.11, routers: [{address: 10.1.0.1, asn: 65000, bfd: {}, next_hop6: "fd00:1::11"}]}
+  - {name: lb1, address: 10.1.0.11, routers: [{address: 10.1.0.1, asn: 65000, next_hop6: "fd00:1::11"}]}
 `
-	secondNode = `  - {name: lb2, address: 10.1.0.12, routers: [{address: 10.1.0.1, asn: 65000, bfd: {}, next_hop6: "fd00:1::12"}]}
+	secondNode = `  - {name: lb2, address: 10.1.0.12, routers: [{address: 10.1.0.1, asn: 65000, next_hop6: "fd00:1::12"}]}
 `
 	webCheck = `checks:
   web: {type: http, address: "127.0.0.1:8080"}
@@ -157,7 +158,8 @@ func (p *pair) wantNoPage(n *lab.Node, d time.Duration) {
 func TestAnAnswerOnTheLANKeepsNoVIPUnannounced(t *testing.T) {
 	t.Parallel()
 	for name, file := range map[string]struct{ nodes, order string }{
-		"from a stranger": {firstNode, "lb1"},
+		"to a lone node":  {firstNode, "lb1"},
+		"from a stranger": {firstNode + strings.NewReplacer("lb2", "lb3", "12", "13").Replace(secondNode), "lb1, lb3"},
 		"from a node":     {firstNode + secondNode, "lb1, lb2"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -232,10 +234,9 @@ func TestKeepalivedReturnsOnTheStandby(t *testing.T) {
 	for _, n := range p.Hosts {
 		n.StartRhid(configFile, "--node", n.Name)
 	}
-	client := p.startClient(vrrpVIP)
-	p.waitServed(client, p.lb1)
+	p.waitServedAt(vrrpAddress{address: vrrpVIP + "/32"}, p.lb1)
 	p.waitStandby(p.lb1)
-	client.Reset()
+	client := p.startClient(vrrpVIP)
 
 	p.lb2.WriteFile("/etc/vrrp.conf", vrrpInstance("web", 10, 100, vrrpVIP))
 	keepalived := startKeepalived(p.lb2)
@@ -249,9 +250,7 @@ func TestKeepalivedReturnsOnTheStandby(t *testing.T) {
 	p.wantOutput(p.lb1, "rhid undrain node:lb1 --wait 20s", false, "not done", cause)
 	p.wantOutput(p.lb1, "rhid failback --why test --wait 20s", false, "not done", cause)
 	p.wantNoPage(p.lb1, time.Second)
-	screen, _ := output(p.lb1, "rhid status; rhid doctor; rhid switch web --to lb1 --why test --wait 10s")
-	t.Log(screen)
-
+	p.wantOutput(p.lb1, "rhid switch web --to lb2 --why test --wait 20s", true, "unverified", cause)
 	p.lb1.Rhid("switch", "web", "--auto")
 
 	p.stop(keepalived)
