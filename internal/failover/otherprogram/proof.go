@@ -42,8 +42,8 @@ func (s *Detector) trackProof() {
 // dismissesOwner decides whether this node stops waiting for an owner that is not shown to serve.
 //
 // An owner is shown to serve if it accepts service probes, or if a live node on its host passes the health check. Any other owner is
-// dismissed once its service probes have failed for `loss_time`, or at once if there are none. Only the host of a candidate that does not run
-// gets longer, unless it refuses the probes: 30 s to go live, or 5 minutes if that node was healthy when it ended, as on the way back.
+// dismissed once its service probes have failed for `loss_time`, or at once if there are none. Only the host of a candidate that does not
+// run gets longer, unless it refuses the probes: 30 s to go live, or 5 minutes if that node was healthy when it ended, as on the way back.
 //
 // Without this rule, a router's proxy ARP or a retired host would keep the VIP unannounced for good.
 //
@@ -70,7 +70,9 @@ func (s *Detector) mayBeCandidate() bool {
 	return s.ownerPeer == "" && s.missesCandidate() && mayBeHost
 }
 
-func (s *Detector) hasProbes() bool { return s.view.Node.Clustered() && s.view.Node.Model.Config.Cluster.PathProbes }
+func (s *Detector) hasProbes() bool {
+	return s.view.Node.Clustered() && s.view.Node.Model.Config.Cluster.PathProbes
+}
 
 // acceptsProbes reports whether some port accepts service probes, and none refuses them. The silence of the others may be an access list's.
 func acceptsProbes(p *observed.Path) bool {

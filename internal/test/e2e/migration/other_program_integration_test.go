@@ -124,7 +124,7 @@ func (p *pair) goBackToKeepalived(masters map[vrrpAddress]*lab.Node) {
 		startKeepalived(n)
 	}
 	for a, master := range masters {
-		hasAddress := func() bool { return master.Must("ip", "address", "show", "to", a.vip().String()) != "" }
+		hasAddress := func() bool { return master.Must("ip", "address", "show", "dev", "eth1", "to", a.vip().String()) != "" }
 		p.WaitFor("keepalived's master of "+a.name, patience, hasAddress)
 	}
 	p.lb1.StopRhid(p.daemons[p.lb1], patience)
