@@ -65,7 +65,7 @@ func (s *Detector) dismissesOwner() bool {
 // mayBeCandidate reports whether the owner may be the host of a candidate that does not run. With a virtual MAC address, only an answer to
 // a probe tells it from a router.
 func (s *Detector) mayBeCandidate() bool {
-	answers := func(p *observed.Path) bool { return p.Service.Answered != 0 }
+	answers := func(p *observed.Path) bool { return !p.Service.Answered.IsEmpty() }
 	mayBeHost := s.sign == lanwatch.AnsweredByNode || !s.hasProbes() || s.evidence.Facts().AnyPath(answers)
 	return s.ownerPeer == "" && s.missesCandidate() && mayBeHost
 }
@@ -76,21 +76,23 @@ func (s *Detector) hasProbes() bool {
 
 // acceptsProbes reports whether some port accepts service probes, and none refuses them. The silence of the others may be an access list's.
 func acceptsProbes(p *observed.Path) bool {
-	return p.Service.Answered&^pathprobe.Echo != 0 && p.Service.Refused == 0
+	return hasPort(p.Service.Answered) && p.Service.Refused.IsEmpty()
 }
 
 // refusesProbes reports whether a port refuses service probes, and no port accepts them.
 func refusesProbes(p *observed.Path) bool {
-	return p.Service.Refused != 0 && p.Service.Answered&^pathprobe.Echo == 0
+	return !p.Service.Refused.IsEmpty() && !hasPort(p.Service.Answered)
 }
 
 // failsProbes reports whether further service probes are not expected to show that the owner serves. Without ports, they never can.
 func failsProbes(p *observed.Path) bool {
 	if len(p.Ports) == 0 {
-		return len(p.Nodes) > 0 || (p.Service.Answered|p.Service.Confirmed)&pathprobe.Echo != 0
+		return len(p.Nodes) > 0 || p.Service.Answered.With(p.Service.Confirmed).Overlaps(pathprobe.Echo())
 	}
-	return !acceptsProbes(p) && p.Service.Confirmed&^pathprobe.Echo != 0
+	return !acceptsProbes(p) && hasPort(p.Service.Confirmed)
 }
+
+func hasPort(set pathprobe.PortSet) bool { return !set.Without(pathprobe.Echo()).IsEmpty() }
 
 // failsCheck reports whether a node in this state knows that its host does not serve.
 func failsCheck(code services.Code) bool {
