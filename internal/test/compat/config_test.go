@@ -55,7 +55,6 @@ func TestExampleConfigurations(t *testing.T) {
 			check(t, yaml.Unmarshal([]byte(mustRun(t, "config show --node "+example.Nodes[0].Name+" "+file)), &resolved))
 			if services, ok := resolved["services"].([]any); ok {
 				resolved["services"] = services[:min(len(services), 8)] // the largest example repeats itself
-				restoreFormerDefaults(services)
 			}
 			f := facts{}
 			f.addValues("", resolved)
@@ -65,20 +64,6 @@ func TestExampleConfigurations(t *testing.T) {
 			f.verify(t, strings.TrimSuffix(file, ".yaml")+".txt")
 		}
 	})
-}
-
-// restoreFormerDefaults gives the services the two values that 0.11.0 showed for keys that a file left out. Their defaults have changed on
-// purpose, as the changelog says, and `rhid config show` now leaves them out too. A value that a file states must stay.
-func restoreFormerDefaults(services []any) {
-	for _, entry := range services {
-		service, _ := entry.(map[string]any)
-		if service["keep_connections"] == nil {
-			service["keep_connections"] = false
-		}
-		if failback, _ := service["failback"].(map[string]any); failback["mode"] == nil {
-			failback["mode"] = "auto"
-		}
-	}
 }
 
 func configDigest(t *testing.T, file string) string {
@@ -94,9 +79,6 @@ func TestConfigurationKeys(t *testing.T) {
 	check(t, json.Unmarshal([]byte(mustRun(t, "config schema")), &root))
 	w := schemaWalker{definitions: root.Definitions, facts: facts{}}
 	w.walk("", &root, nil)
-	for _, owner := range []string{".defaults", ".services[]", ".templates.*"} { // See restoreFormerDefaults.
-		w.facts.addf("%s.failback.mode default auto", owner)
-	}
 	withLatestRelease(t, "config-keys.txt", w.facts.verify)
 }
 
