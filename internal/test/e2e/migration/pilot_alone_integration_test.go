@@ -11,10 +11,18 @@ import (
 	"rhid/internal/test/lab"
 )
 
+// The terminals' VIP also has a frontend of the web servers.
+const (
+	downloadPort = vrrpVIP + ":80"
+	downloads    = "\nfrontend downloads\n\tbind " + downloadPort + "\n\tdefault_backend web\n"
+)
+
 // The README's figures are means. Each bound is the worst phase of the timers behind that mean, and 0.2 s for FRR and the machine.
 func TestFaultsAfterThePilot(t *testing.T) {
-	p := startPilot(t, "lb-1", "lb-2")
+	p := startPilot(t, pilotOptions{protocol: "BGP", order: []string{"lb-1", "lb-2"}, moreHAProxy: downloads})
+	clients := p.startClients()
 	p.cutOver()
+	clients.wantNoLoss("the cut-over")
 	p.wantTerminalsToOutliveWebServers()
 
 	master := p.Hosts["lb-1"]
@@ -54,7 +62,7 @@ func (p *pilot) wantTerminalsToOutliveWebServers() {
 	p.T.Helper()
 	options := lab.TerminalOptions{Held: 4, RequestEvery: 200 * time.Millisecond, TransactionEvery: 200 * time.Millisecond}
 	terminals := p.Lab.Node("branch").StartTerminals(atmPort, options)
-	browser := p.Lab.Node("branch").ProbeHTTP(webPort, 200*time.Millisecond)
+	browser := p.Lab.Node("branch").ProbeHTTP(downloadPort, 200*time.Millisecond)
 	p.webServers.Pause()
 	lab.Poll(20*time.Second, func() bool { return terminals.Result().Losses() > 0 })
 	if result := terminals.Stop(); result.Losses() > 0 || result.Transactions["lb-2"] > 0 || browser.Stop().Failed == 0 {
@@ -71,8 +79,8 @@ func (p *pilot) waitAtRest() {
 		if len(s.Services) == 0 || slices.ContainsFunc(s.Alarms, func(a control.Alarm) bool { return a.AffectedNode != "" }) {
 			return false
 		}
-		bank := s.Services[0]
-		return bank.Verified == control.ServiceVerified && bank.Standbys == 1 && len(bank.Holders) == 1 && bank.Holders[0].Node == "lb-1"
+		atm := s.Services[0]
+		return atm.Verified == control.ServiceVerified && atm.Standbys == 1 && len(atm.Holders) == 1 && atm.Holders[0].Node == "lb-1"
 	}
 	disturbedAt := time.Now()
 	p.Hosts["lb-1"].Until("the pair is at rest", func() bool {

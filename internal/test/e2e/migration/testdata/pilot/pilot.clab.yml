@@ -6,8 +6,6 @@ topology:
     image: rhid-lab:latest
     cap-add: [NET_ADMIN, NET_RAW, SYS_ADMIN]
     sysctls:
-      net.ipv4.conf.all.arp_ignore: 1 # as the package sets them, where it may
-      net.ipv4.conf.all.arp_announce: 2
       net.ipv4.ip_nonlocal_bind: 1
   nodes:
     lb-1:
@@ -38,7 +36,7 @@ topology:
         - ip addr add 10.1.0.1/24 dev lan
         - ip addr add 10.3.0.1/24 dev eth2
         - ip addr add 10.9.1.254/24 dev eth3
-        - sed -i -e s/bgpd=no/bgpd=yes/ -e s/bfdd=no/bfdd=yes/ /etc/frr/daemons
+        - sed -i -e s/bgpd=no/bgpd=yes/ -e s/ospfd=no/ospfd=yes/ -e s/bfdd=no/bfdd=yes/ /etc/frr/daemons
         - /usr/lib/frr/frrinit.sh start
   links:
     - endpoints: [lb-1:eth1, switch:eth1]
