@@ -53,7 +53,7 @@ func TestWeek(t *testing.T) {
 // setupStepsOfRelease returns the setup from a release's production page.
 func (d *deployment) setupStepsOfRelease(commit string) string {
 	page := hostlab.Output(d.T, "git", "show", commit+":"+productionPage)
-	setup, _ := d.cut(d.forDesk(d.selectVariant(page)), "## 6. Verify")
+	setup, _ := d.cut(d.forDesk(hostlab.SelectVariant(page, d.variant...)), "## 6. Verify")
 	return setup
 }
 

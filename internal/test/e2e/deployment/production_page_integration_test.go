@@ -131,21 +131,9 @@ func (d *deployment) logf(format string, args ...any) {
 // nodes returns the cluster's nodes, from the operator's list.
 func (d *deployment) nodes() []string { return strings.Fields(d.Must(d.Desk, "cat nodes")) }
 
-var variantBlock = regexp.MustCompile("(?s)<!-- only: ([\\w ]+) -->\n```.*?\n```\n")
-
 // page returns a page without the blocks for other variants.
 func (d *deployment) page(path string) string {
-	return d.forDesk(d.selectVariant(testfile.Read(d.T, ".", path)))
-}
-
-func (d *deployment) selectVariant(page string) string {
-	isForeign := func(word string) bool { return !slices.Contains(d.variant, word) }
-	return variantBlock.ReplaceAllStringFunc(page, func(block string) string {
-		if slices.ContainsFunc(strings.Fields(variantBlock.FindStringSubmatch(block)[1]), isForeign) {
-			return ""
-		}
-		return block
-	})
+	return d.forDesk(hostlab.SelectVariant(testfile.Read(d.T, ".", path), d.variant...))
 }
 
 func (d *deployment) cut(page, at string) (before, after string) {
