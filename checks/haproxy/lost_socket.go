@@ -72,7 +72,7 @@ func socketLine(socket string) string {
 }
 
 // socketOwner names the daemon's user in HAProxy's syntax. A command that root runs stands in for the package's user, if that exists.
-var socketOwner = sync.OnceValue(func() string {
+var socketOwner = sync.OnceValue(func() string { //nolint:gochecknoglobals // It caches a result that never changes.
 	uid := strconv.Itoa(os.Geteuid())
 	if _, err := user.Lookup("rhid"); err == nil && uid == "0" {
 		return "user rhid"
