@@ -37,6 +37,7 @@ func TestWhenServersCountAsDown(t *testing.T) {
 		"a wrong host name there":                    {withTLS, "cl*40", true, false, false},
 		"a server without a check keeps failing":     {plain, "cr*20 .*2000", true, true, true},
 		"a standby is asked":                         {plain, "t .*2000", true, true, true},
+		"its own checks have begun to fail":          {plain, "tk k*8", true, true, true},
 		"a standby whose servers work":               {plain, "to o .*8", true, false, false},
 	} {
 		var counters clientTracker

@@ -107,7 +107,8 @@ func (t *serverTest) record(round *testRound, now time.Time) {
 }
 
 // judge decides whether the servers that have failed the latest round are down. The function failsCheck tells which servers HAProxy is
-// about to mark down by itself.
+// about to mark down by itself. That is left to HAProxy, unless another node has asked: it would take silence for working servers, and move
+// the service here.
 func (t *serverTest) judge(failsCheck func(server string) bool, now time.Time) {
 	if len(t.failed) == 0 {
 		return
@@ -128,7 +129,7 @@ func (t *serverTest) judge(failsCheck func(server string) bool, now time.Time) {
 		if now.Sub(t.failedAt) >= longestAttempt {
 			t.end(now)
 		}
-	case !t.findsDown() && slices.ContainsFunc(t.failed, passesCheck):
+	case !t.findsDown() && (t.isRequested || slices.ContainsFunc(t.failed, passesCheck)):
 		t.downSince = now
 	}
 }
