@@ -31,6 +31,7 @@ type forwarder struct {
 	changed chan struct{}
 
 	mu          sync.Mutex
+	peers       map[string]forward.PeerStatus // The tunnel always works.
 	chains      map[netip.Prefix][]string
 	connections map[netip.Prefix]int
 }
@@ -49,6 +50,10 @@ func (f *forwarder) Changed() <-chan struct{} { return f.changed }
 func (f *forwarder) Set(desired forward.Desired) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	f.peers = map[string]forward.PeerStatus{}
+	for _, peer := range desired.Peers {
+		f.peers[peer.Name] = forward.PeerStatus{Answers: true, Probed: true}
+	}
 	old := f.connections
 	f.chains = map[netip.Prefix][]string{}
 	f.connections = map[netip.Prefix]int{}
@@ -61,7 +66,7 @@ func (f *forwarder) Set(desired forward.Desired) {
 func (f *forwarder) Status() forward.Status {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return forward.Status{Connections: maps.Clone(f.connections)}
+	return forward.Status{Peers: f.peers, Connections: maps.Clone(f.connections)}
 }
 
 func (f *forwarder) setConnections(vip netip.Prefix, count int) {
