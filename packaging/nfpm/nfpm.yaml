@@ -31,8 +31,10 @@ overrides:
     # different names in each distribution. The scripts use systemd only if it is there.
     depends:
       - /bin/sh
+      - /usr/bin/cat
       - /usr/bin/getent
       - /usr/bin/install
+      - /usr/bin/ln
       - /usr/bin/readlink
       - /usr/bin/rm
       - /usr/bin/rmdir

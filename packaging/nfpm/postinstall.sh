@@ -39,9 +39,11 @@ esac
 # Up to 0.11 the package set its sysctls at boot. A host that runs with them keeps that, because it may have a unit of its own, or
 # VIPs before rhid starts. Elsewhere the unit sets them when rhid goes live.
 sysctls=/etc/sysctl.d/60-rhid.conf
-arp=$(cat /proc/sys/net/ipv4/conf/all/arp_ignore /proc/sys/net/ipv4/conf/all/arp_announce 2>/dev/null | tr -d '\n')
-if [ -e /etc/rhid/rhid.yaml ] && [ "$arp" = 12 ] && [ ! -e $sysctls ] && [ ! -L $sysctls ]; then
-	mkdir -p /etc/sysctl.d
+arp_is() {
+	[ "$(cat "/proc/sys/net/ipv4/conf/all/$1" 2>/dev/null)" = "$2" ]
+}
+if [ -e /etc/rhid/rhid.yaml ] && arp_is arp_ignore 1 && arp_is arp_announce 2 && [ ! -e $sysctls ] && [ ! -L $sysctls ]; then
+	[ -d /etc/sysctl.d ] || install -d /etc/sysctl.d
 	ln -s /usr/lib/rhid/sysctl.conf $sysctls
 fi
 
