@@ -33,7 +33,8 @@ func ExpireWithTunnel(ctx context.Context, s Settings, vips []netip.Prefix) erro
 	defer k.close()
 	w := newWorld(k, s, device, nil)
 	w.kernel = k
-	if w.address.own, err = w.address.list(ctx, w.conf.Load(), nil); err != nil {
+	w.address.own, err = w.address.list(ctx, w.conf.Load(), nil)
+	if err != nil {
 		return err
 	}
 	tunnel, err := findTunnelAddress(k)
