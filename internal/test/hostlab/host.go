@@ -105,7 +105,7 @@ func (h *Host) Boot(dir, deb string) {
 	go func() { ended <- fmt.Sprint(cmd.Wait()) }()
 	h.T.Cleanup(func() {
 		if h.T.Failed() {
-			h.T.Logf("journal of %s:\n%s", h.Name, h.Ask("journalctl --no-pager -n 30 -o cat"))
+			h.T.Logf("== journal of %s:\n%s", h.Name, h.Ask("journalctl --no-pager -n 30 -o cat"))
 		}
 		_ = cmd.Process.Kill() // all its processes end with it
 		<-ended

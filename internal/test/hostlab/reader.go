@@ -173,7 +173,7 @@ func (r *Reader) Enter(host, line, shown string) string {
 			same = !readOnly || settled
 		}
 		if same && err == nil {
-			r.T.Logf("%s, %v: %s# %s\n%s", began.Format(time.TimeOnly), time.Since(began).Round(100*time.Millisecond), host, line, whole)
+			r.T.Logf("== %s, %v: %s# %s\n%s", began.Format(time.TimeOnly), time.Since(began).Round(100*time.Millisecond), host, line, whole)
 			check()
 			return strings.TrimPrefix(printed+"\n", "\n")
 		}

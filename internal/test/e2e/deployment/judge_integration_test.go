@@ -114,7 +114,7 @@ func (d *deployment) judge() {
 		d.T.Errorf("a person had to act: %t; but the pages were %q", d.expected.needsPerson, pages)
 	}
 	if d.T.Failed() {
-		d.T.Log(d.Hosts["lb-sh-1"].Ask(fmt.Sprintf("rhid audit show -o wide --since %.0fs | cut -c1-260 | tail -n 500",
+		d.logf("the journal:\n%s", d.Hosts["lb-sh-1"].Ask(fmt.Sprintf("rhid audit show -o wide --since %.0fs | cut -c1-260 | tail -n 500",
 			min(time.Since(window.from), time.Since(d.began)).Seconds())))
 	}
 }

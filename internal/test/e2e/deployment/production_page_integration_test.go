@@ -123,9 +123,10 @@ func newDeployment(r *hostlab.Reader, deb string, nodes []string) *deployment {
 	return d
 }
 
+// logf logs progress. The prefix keeps it out of the summary of failures, where it would displace the errors.
 func (d *deployment) logf(format string, args ...any) {
 	d.T.Helper()
-	d.T.Logf("[%.1f s] %s", time.Since(d.began).Seconds(), fmt.Sprintf(format, args...))
+	d.T.Logf("== [%.1f s] %s", time.Since(d.began).Seconds(), fmt.Sprintf(format, args...))
 }
 
 // nodes returns the cluster's nodes, from the operator's list.
