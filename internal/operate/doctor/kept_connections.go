@@ -2,7 +2,6 @@ package doctor
 
 import (
 	"fmt"
-	"net/netip"
 	"slices"
 	"strings"
 	"time"
@@ -14,7 +13,6 @@ import (
 	"rhid/internal/config/model"
 	"rhid/internal/sys/hostnet"
 	"rhid/internal/sys/prose"
-	"rhid/internal/sys/sockets"
 )
 
 // This file reports why connections would not survive a move. That is a fault only if the file states `keep_connections: true`.
@@ -206,41 +204,5 @@ func (h *Host) checkBoundListeners(r *report) {
 		if evidence := h.describeBoundListeners(listeners, isAsked); evidence != "" && !hasAlarm {
 			r.obstacle(isAsked, control.SeverityProblem, string(alarm.CauseBoundListener), string(alarm.UnbindListener), "%s", evidence)
 		}
-	}
-}
-
-// checkKeepalives finds a proxy that sends its clients no TCP keepalives. It never notices a client that has gone, so a drain counts
-// that connection, and waits for it.
-func (h *Host) checkKeepalives(r *report) {
-	if !h.keepsConnections() {
-		return
-	}
-	lacking := map[netip.Addr]bool{} // by local address
-	err := sockets.EachTCP(sockets.Established, func(s sockets.Socket) {
-		// An established socket without any timer has no keepalives. One that the proxy has not accepted may still get them.
-		if local := s.Local.Addr(); s.Owned && !s.HasTimer && !s.Remote.Addr().IsLoopback() && s.Remote.Addr() != local {
-			lacking[local] = true
-		}
-	})
-	if err == nil { // checkListeners reports a kernel that cannot list sockets.
-		h.reportMissingKeepalives(r, lacking)
-	}
-}
-
-func (h *Host) reportMissingKeepalives(r *report, lacking map[netip.Addr]bool) {
-	var services []string
-	isAsked := false
-	for s, vip := range h.eachVIP {
-		for address := range lacking {
-			if s.KeepsConnections() && vip.Contains(address) {
-				services = append(services, s.Name)
-				isAsked = isAsked || s.Conf.AsksToKeepConnections()
-			}
-		}
-	}
-	if services != nil {
-		r.add(noteUnless(isAsked), "no-keepalives", `ss -tno state established # in HAProxy, add "option clitcpka" and "clitcpka-idle 60s"`,
-			"the proxy sends no TCP keepalives to the clients of %s, so a drain also counts the connections of clients that have gone",
-			prose.List(sortedSet(services), maxNamed))
 	}
 }
