@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"errors"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -10,25 +9,37 @@ import (
 	"rhid/services"
 )
 
-// warnOfBlockedStandbys says, before an override is sent, that it may move clients to a node which would not accept them.
-// At a terminal it asks for a confirmation if ask is set. A script is only warned, because a standby probe decides nothing.
-func warnOfBlockedStandbys(cmd *cobra.Command, status *control.Status, i control.Intent, ask bool) error {
+// warnOfBlockedStandbys says, before an override is sent, that it may move clients to a node which would not accept them. It reports
+// whether the override leaves no other choice. An undrain or a fail-back leaves one, because the election passes over such a node.
+func warnOfBlockedStandbys(cmd *cobra.Command, status *control.Status, i control.Intent) (failsClients bool) {
+	isTarget := func(node string) bool { return mayGetService(status, i, node) }
 	var warnings []string
 	for at := range status.Services {
 		if s := &status.Services[at]; concerns(status, i.Subject, s) {
-			warnings = append(warnings, s.BlockedStandbys(func(node string) bool { return mayGetService(status, i, node) })...)
+			blocked := s.BlockedStandbys(isTarget)
+			warnings = append(warnings, blocked...)
+			failsClients = failsClients || (i.Arg != "" && blocked != nil && !hasOpenNode(s, isTarget))
 		}
 	}
 	if warnings != nil && i.Kind == "drain" && !i.Clear {
 		warnings = narrowToSuccessors(cmd, i.Subject, warnings)
+		failsClients = warnings != nil
 	}
 	for _, warning := range warnings {
 		cmd.PrintErrln("warning:", warning)
 	}
-	if warnings != nil && ask && atTerminal(cmd) && !confirm(cmd, "Clients would fail there until rhid has moved the service again.") {
-		return errors.New("cancelled: nothing was drained")
+	return failsClients
+}
+
+// hasOpenNode reports whether one of the selected nodes has neither failed nor been found blocked.
+func hasOpenNode(s *control.Service, selects func(node string) bool) bool {
+	for node, role := range s.Roles {
+		isBlocked := s.BlockedStandbys(func(other string) bool { return other == node }) != nil
+		if selects(node) && role != control.RoleFailed && !isBlocked {
+			return true
+		}
 	}
-	return nil
+	return false
 }
 
 // concerns reports whether an override with that subject can apply to a service.

@@ -1,8 +1,9 @@
 package cli
 
 import (
-	"errors"
+	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -10,12 +11,37 @@ import (
 	"rhid/services"
 )
 
-// warnOfDrainEffects says, before a drain is sent, how many connections it will reset, and whether a successor's HAProxy has no room for
-// the clients. In the latter case it asks for a confirmation at a terminal if ask is set. A drain does not depend on the forecast, and
-// goes on without one.
-func warnOfDrainEffects(cmd *cobra.Command, status *control.Status, i control.Intent, ask bool) error {
-	if i.Kind != "drain" || i.Clear {
+// confirmOverride prints the warnings about an override. It needs a confirmation of one that would leave clients unserved.
+func confirmOverride(cmd *cobra.Command, status *control.Status, i control.Intent) error {
+	var consequences []string
+	if subject := services.ParseSubject(i.Subject); i.Kind == "drain" && !i.Clear && subject.NamesServices() && !subject.OnNode {
+		withdrawn := subject.Name
+		if subject.Kind == services.SubjectGroup {
+			withdrawn = "every service of group " + subject.Name
+		}
+		consequences = append(consequences,
+			fmt.Sprintf("withdraws %s from all nodes, so that no client reaches it (to move it off one node, drain %s@NODE)", withdrawn, i.Subject))
+	}
+	if warnOfBlockedStandbys(cmd, status, i) {
+		consequences = append(consequences, "moves clients to a node that would not accept them")
+	}
+	if warnOfDrainEffects(cmd, status, i) {
+		consequences = append(consequences, "moves clients to a HAProxy that would be full, and lock out new ones")
+	}
+	if consequences == nil {
 		return nil
+	}
+	if err := confirm(cmd, strings.Join(consequences, ", and ")); err != nil {
+		return fmt.Errorf("%w\nnothing was changed", err)
+	}
+	return nil
+}
+
+// warnOfDrainEffects says, before a drain is sent, how many connections it will reset, and whether a successor's HAProxy has no room for
+// the clients. It reports the latter. A drain does not depend on the forecast, and goes on without one.
+func warnOfDrainEffects(cmd *cobra.Command, status *control.Status, i control.Intent) (lacksRoom bool) {
+	if i.Kind != "drain" || i.Clear {
+		return false
 	}
 	var warnings []string
 	failures, withdraws := asFailures(status, i.Subject)
@@ -29,10 +55,7 @@ func warnOfDrainEffects(cmd *cobra.Command, status *control.Status, i control.In
 	for _, warning := range slices.Compact(warnings) {
 		cmd.PrintErrln("warning:", warning)
 	}
-	if warnings != nil && ask && atTerminal(cmd) && !confirm(cmd, "A full HAProxy would lock out new clients.") {
-		return errors.New("cancelled: nothing was drained")
-	}
-	return nil
+	return warnings != nil
 }
 
 // asFailures returns the failures that have the same effect as a drain, and whether the drain withdraws services from all nodes.

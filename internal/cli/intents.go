@@ -2,6 +2,7 @@ package cli
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -22,7 +23,6 @@ type overrideFlags struct {
 	wait time.Duration
 
 	waitConnections time.Duration // of drain
-	asks            bool          // it is a drain without --yes
 	yieldsToFreeze  bool          // it is a fail-back with --scheduled
 }
 
@@ -66,11 +66,8 @@ func (a *overrideFlags) send(cmd *cobra.Command, i control.Intent, report *Comma
 		}
 		warnOfForwardingFaults(cmd, &before)
 	}
-	if err := warnOfBlockedStandbys(cmd, &before, i, a.asks); err != nil {
-		return err
-	}
-	if err := warnOfDrainEffects(cmd, &before, i, a.asks); err != nil {
-		return err
+	if refusal := confirmOverride(cmd, &before, i); refusal != nil {
+		return errors.Join(err, refusal) // A daemon that does not answer decides the exit status.
 	}
 	began := time.Now()
 	if err := c.Intend(cmd.Context(), i); err != nil {
@@ -195,7 +192,6 @@ func validateSubject(text string) error {
 }
 
 func newDrainCmd() *cobra.Command {
-	var yes bool
 	cmd := &cobra.Command{
 		Use:   "drain node:NAME | site:NAME | service:NAME[@NODE] | group:NAME[@NODE]",
 		Short: "Hand services over to other nodes",
@@ -212,19 +208,14 @@ remain, and --wait-connections waits until they have closed. Where they cannot
 be kept, the command first says how many it will reset.`,
 		Args: cobra.ExactArgs(1),
 	}
-	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask before a service is withdrawn, or goes to a blocked or full node")
+	addYesFlag(cmd, "a service is withdrawn, or goes to a blocked or full node")
 	var a overrideFlags
 	cmd.Flags().DurationVar(&a.waitConnections, "wait-connections", 0, "after the routes have moved, wait this long for connections to close")
 	return a.command(cmd, true, subjects, func(args []string) (control.Intent, error) {
 		if a.waitConnections < 0 {
 			return control.Intent{}, usagef("--wait-connections %s is negative; give a time limit such as 30m", a.waitConnections)
 		}
-		a.asks = !yes
-		err := validateSubject(args[0])
-		if err == nil && !yes {
-			err = confirmServiceDrain(cmd, args[0])
-		}
-		return control.Intent{Kind: "drain", Subject: args[0]}, err
+		return control.Intent{Kind: "drain", Subject: args[0]}, validateSubject(args[0])
 	})
 }
 
@@ -255,6 +246,7 @@ func newSwitchCmd() *cobra.Command {
 	})
 	cmd.Flags().StringVar(&to, "to", "", "node or site:NAME to make active")
 	cmd.Flags().BoolVar(&auto, "auto", false, "return to the configured takeover order")
+	addYesFlag(cmd, "a service goes to a blocked node")
 	shift.register(cmd)
 	must(cmd.RegisterFlagCompletionFunc("to", completeFlag(switchTargets)))
 	return cmd

@@ -10,27 +10,31 @@ import (
 
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
-
-	"rhid/services"
 )
 
-// confirmServiceDrain asks before a drain withdraws a service or group from all nodes.
-// It does not ask unless both standard input and output are a terminal.
-func confirmServiceDrain(cmd *cobra.Command, subject string) error {
-	s := services.ParseSubject(subject)
-	if !s.NamesServices() || s.OnNode {
+// addYesFlag adds --yes to a command that calls confirm. What says what the flag permits.
+func addYesFlag(cmd *cobra.Command, what string) {
+	cmd.Flags().BoolP("yes", "y", false, "do not ask before "+what+"; required for that without a terminal")
+}
+
+func hasYesFlag(cmd *cobra.Command) bool {
+	yes, err := cmd.Flags().GetBool("yes")
+	return err == nil && yes
+}
+
+// confirm returns nil if the operator accepts a consequence, with --yes or by answering a question. Without a terminal nobody can
+// answer, so it refuses. The consequence completes a sentence that begins with "this".
+func confirm(cmd *cobra.Command, consequence string) error {
+	switch {
+	case hasYesFlag(cmd):
+		return nil
+	case !atTerminal(cmd):
+		return fmt.Errorf("this %s; add --yes if that is meant", consequence)
+	case !askToContinue(cmd, "This "+consequence+"."):
+		return errors.New("cancelled")
+	default:
 		return nil
 	}
-	service := s.Name
-	if s.Kind == services.SubjectGroup {
-		service = "every service of group " + s.Name
-	}
-	question := fmt.Sprintf("This withdraws %s from all nodes: no client will reach it.\nTo move it off one node, drain %s@NODE.",
-		service, subject)
-	if atTerminal(cmd) && !confirm(cmd, question) {
-		return errors.New("cancelled: nothing was drained")
-	}
-	return nil
 }
 
 // atTerminal reports whether both standard input and output are a terminal.
@@ -39,7 +43,7 @@ func atTerminal(cmd *cobra.Command) bool {
 	return ok && isTerminal(out.w) && isTerminal(cmd.InOrStdin())
 }
 
-func confirm(cmd *cobra.Command, statement string) bool {
+func askToContinue(cmd *cobra.Command, statement string) bool {
 	fmt.Fprintf(cmd.OutOrStdout(), "%s\nContinue? [y/N] ", statement)
 	if out, ok := cmd.OutOrStdout().(*screen); ok && out.flush() != nil {
 		return false

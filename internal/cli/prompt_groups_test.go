@@ -7,6 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"golang.org/x/sys/unix"
+
+	"rhid/internal/api/control"
 )
 
 func TestGroupDrainAsksOnATerminal(t *testing.T) {
@@ -19,10 +21,15 @@ func TestGroupDrainAsksOnATerminal(t *testing.T) {
 		subject   string
 		cancelled bool
 	}{{"group:payments@a1", false}, {"group:payments", true}} {
-		cmd := new(cobra.Command)
+		cmd := withSocketFlag(new(cobra.Command))
+		cmd.SetContext(t.Context())
+		if err := cmd.ParseFlags([]string{"--socket", serving(t, new(troubledPair))}); err != nil {
+			t.Fatal(err)
+		}
+		drain := control.Intent{Kind: "drain", Subject: tt.subject}
 		cmd.SetIn(terminal) // reads the echo of the question, which is no "yes"
 		cmd.SetOut(&screen{w: terminal})
-		if err := confirmServiceDrain(cmd, tt.subject); (err != nil && strings.Contains(err.Error(), "cancelled")) != tt.cancelled {
+		if err := confirmOverride(cmd, new(control.Status), drain); (err != nil && strings.Contains(err.Error(), "cancelled")) != tt.cancelled {
 			t.Errorf("%s: %v, want cancelled %v", tt.subject, err, tt.cancelled)
 		}
 	}

@@ -32,8 +32,8 @@ func askAboutRemovals(cmd *cobra.Command, c *controlhttp.Client) (confirmed bool
 		return false, nil //nolint:nilerr // the reload gives the reason, and raises the alarm
 	}
 	printRemovals(newPage(cmd), outlook.Removals)
-	if !confirm(cmd, "This removes "+firstAndCount(outlook.Removals)+".") {
-		return false, errors.New("cancelled: nothing was reloaded; the file still has the change, so correct it")
+	if err := confirm(cmd, "removes "+firstAndCount(outlook.Removals)); err != nil {
+		return false, fmt.Errorf("%w: nothing was reloaded; the file still has the change, so correct it", err)
 	}
 	return true, nil
 }
@@ -58,7 +58,7 @@ func newReloadCmd() *cobra.Command {
 	})
 	cmd.Flags().BoolVar(&dry, "dry-run", false, "only show what would move, or why it would be refused")
 	cmd.Flags().BoolVar(&request.Force, "force", false, "reload even if a service would have no node left to serve it")
-	cmd.Flags().BoolVar(&request.Yes, "yes", false, "confirm that services, VIPs or nodes are to be removed")
+	addYesFlag(cmd, "removing a service, a VIP or a node")
 	cmd.Flags().DurationVar(&wait, "wait", 0, "wait this long for every service to be announced as configured")
 	cmd.Flags().DurationVar(&request.ConfirmWithin, "confirm", 0, "roll back unless rhid confirm follows within this time")
 	return withOutputFlag(cmd)
@@ -71,6 +71,8 @@ func reload(cmd *cobra.Command, request control.ReloadRequest, wait time.Duratio
 	if err != nil {
 		return err
 	}
+	// Without a terminal the daemon refuses the removals itself, because it must remember that and raise the alarm.
+	request.Yes = hasYesFlag(cmd)
 	if before.Config.ConfirmRemovals && !request.Yes && atTerminal(cmd) {
 		if request.Yes, err = askAboutRemovals(cmd, c); err != nil {
 			return err

@@ -30,7 +30,6 @@ const (
 type rolloutFlags struct {
 	remoteFlags
 	vendor string
-	yes    bool
 }
 
 func newRolloutCmd() *cobra.Command {
@@ -68,6 +67,7 @@ configuration. The rollout itself ends with what is left to do there.`,
 			if r.SSH, err = flags.ssh(cmd); err != nil {
 				return err
 			}
+			r.Yes = hasYesFlag(cmd)
 			r.Who = cmp.Or(os.Getenv("SUDO_USER"), currentUser()) + "@" + hostName()
 			if flags.from == "" && !cmd.Flags().Changed("revision") {
 				r.File = rolloutFile(args)
@@ -91,7 +91,7 @@ configuration. The rollout itself ends with what is left to do there.`,
 	f.StringSliceVar(&r.ReplaceSecrets, "replace-secrets", nil,
 		"give this `node`, or site:NAME, the changed secrets and certificates beside FILE")
 	f.StringVar(&r.Why, "why", "", "the reason or change number, for the history and the journal")
-	f.BoolVar(&flags.yes, "yes", false, "do not ask before removing a service, a VIP or a node")
+	addYesFlag(cmd, "a removal, the undoing of a change, or a drain to a blocked or full node")
 	return withOutputFlag(cmd)
 }
 
@@ -142,7 +142,7 @@ func rollOut(cmd *cobra.Command, r *rollout.Rollout, flags *rolloutFlags, name s
 		return fmt.Errorf("%w\nnothing was changed", err)
 	}
 	routers := planRouterChanges(cmd, &plan, flags)
-	if err := reviewPlan(cmd, &plan, routers, flags, r.DryRun); err != nil {
+	if err := reviewPlan(cmd, &plan, routers, r.DryRun); err != nil {
 		return fmt.Errorf("%w\nnothing was changed", err)
 	}
 	if r.DryRun {

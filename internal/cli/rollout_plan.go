@@ -2,7 +2,6 @@ package cli
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -14,7 +13,7 @@ import (
 )
 
 // reviewPlan prints a plan, the most serious changes first, and returns an error if it must not be carried out.
-func reviewPlan(cmd *cobra.Command, plan *rollout.Plan, routers routerChanges, flags *rolloutFlags, dry bool) error {
+func reviewPlan(cmd *cobra.Command, plan *rollout.Plan, routers routerChanges, dry bool) error {
 	p := newPage(cmd)
 	if dry {
 		p.say("%s", summarisePlan(plan, routers))
@@ -48,10 +47,10 @@ func reviewPlan(cmd *cobra.Command, plan *rollout.Plan, routers routerChanges, f
 			return fmt.Errorf("no node would be left to announce %s", effect.Service)
 		}
 	}
-	if len(plan.Losses) == 0 || dry || flags.yes {
+	if len(plan.Losses) == 0 || dry {
 		return nil
 	}
-	return confirmRemovals(cmd, plan)
+	return confirm(cmd, "removes "+firstAndCount(plan.Losses))
 }
 
 // summarisePlan returns the first line of a dry run.
@@ -71,20 +70,6 @@ func summarisePlan(plan *rollout.Plan, routers routerChanges) string {
 		text += "; the routing changes too"
 	}
 	return text
-}
-
-func confirmRemovals(cmd *cobra.Command, plan *rollout.Plan) error {
-	switch what := firstAndCount(plan.Losses); {
-	case atTerminal(cmd):
-		if !confirm(cmd, "\nThis removes "+what+".") {
-			return errors.New("cancelled")
-		}
-	case plan.Protected:
-		return fmt.Errorf("this removes %s, and the nodes run with confirm_removals; add --yes if that is meant", what)
-	default:
-		cmd.PrintErrf("warning: removing %s without a confirmation; add --yes if that is meant\n", what)
-	}
-	return nil
 }
 
 func printRemovals(p page, removals []string) {

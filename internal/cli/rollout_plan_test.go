@@ -12,31 +12,6 @@ import (
 	"rhid/internal/operate/setup/routerconf"
 )
 
-func TestRemovalsWithoutATerminal(t *testing.T) {
-	losses := []string{"service pos"}
-	for name, c := range map[string]struct {
-		plan              rollout.Plan
-		yes, dry          bool
-		refused, isWarned bool
-	}{
-		"unprotected":        {plan: rollout.Plan{Losses: losses}, isWarned: true},
-		"protected":          {plan: rollout.Plan{Losses: losses, Protected: true}, refused: true},
-		"with --yes":         {plan: rollout.Plan{Losses: losses, Protected: true}, yes: true},
-		"a dry run":          {plan: rollout.Plan{Losses: losses, Protected: true}, dry: true},
-		"nothing is removed": {plan: rollout.Plan{Protected: true}},
-	} {
-		var out strings.Builder
-		cmd := new(cobra.Command)
-		cmd.SetOut(&out)
-		cmd.SetErr(&out)
-		cmd.SetIn(strings.NewReader("y\n")) // a pipe is no answer
-		err := reviewPlan(cmd, &c.plan, nil, &rolloutFlags{yes: c.yes}, c.dry)
-		if (err != nil) != c.refused || strings.Contains(out.String(), "warning:") != c.isWarned {
-			t.Errorf("%s: %v\n%s", name, err, &out)
-		}
-	}
-}
-
 const routedFile = `cluster: {insecure: true}
 bgp: {asn: 65010}
 allow: [10.255.0.0/24, 10.254.0.20/32]
@@ -247,7 +222,7 @@ rhid config router --for frr --via bgp prints the whole configuration. Give that
 	var out strings.Builder
 	cmd := new(cobra.Command)
 	cmd.SetOut(&out)
-	if err := reviewPlan(cmd, &plan, routers, new(rolloutFlags), true); err != nil {
+	if err := reviewPlan(cmd, &plan, routers, true); err != nil {
 		t.Fatal(err)
 	}
 	if diff := cmp.Diff(want, out.String()); diff != "" {

@@ -230,5 +230,7 @@ func TestServiceDrainAsksOnTerminal(t *testing.T) {
 		}
 		f.wantOutput("a1", "undrain "+tt.subject, tt.status, "clear") // fails if nothing was drained
 	}
-	f.wantOutput("a1", "drain service:s", 0, "in force")
+	f.wantOutput("a1", "drain service:s", 1, "withdraws s from all nodes", "add --yes")
+	f.wantOutput("a1", "undrain service:s", 1, "nothing to clear")
+	f.wantOutput("a1", "drain service:s --yes", 0, "in force")
 }

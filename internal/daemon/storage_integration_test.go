@@ -83,12 +83,12 @@ func TestDrainsSurviveGrowingAndShrinking(t *testing.T) {
 	shrink := func() { f.edit("  - {name: a2", "  # {name: a2"); f.restart("a1") }
 	grow := func() { f.edit("  # {name: a2", "  - {name: a2"); f.restart("a1", "a2") }
 	shrink()
-	f.wantOutput("a1", "drain service:s0", 0, "in force")
-	f.wantOutput("a1", "drain service:s1 --for 1h", 0, "in force")
+	f.wantOutput("a1", "drain service:s0 --yes", 0, "in force")
+	f.wantOutput("a1", "drain service:s1 --yes --for 1h", 0, "in force")
 	grow()
 	f.expectState("a2", 0, "service:s0", "service:s1")
 	f.wantOutput("a1", "undrain service:s0", 0, "cleared")
-	f.wantOutput("a1", "drain service:s2", 0, "in force")
+	f.wantOutput("a1", "drain service:s2 --yes", 0, "in force")
 	f.wantOutput("a1", "drain node:a2", 0, "in force")
 	f.restart("a1", "a2")
 	f.expectState("a2", 0, "node:a2", "service:s1", "service:s2")
@@ -100,7 +100,7 @@ func TestDrainsSurviveGrowingAndShrinking(t *testing.T) {
 		t.Errorf("the drain lost its expiry: %+v", overrides[0])
 	}
 	f.wantOutput("a1", "undrain service:s2", 0, "cleared")
-	f.wantOutput("a1", "drain service:s3", 0, "in force")
+	f.wantOutput("a1", "drain service:s3 --yes", 0, "in force")
 	f.restart("a1")
 	f.expectState("a1", 0, "service:s1", "service:s3")
 	grow()
@@ -118,7 +118,7 @@ func TestUpgradeIgnoresObsoleteDrains(t *testing.T) {
 		f.start("a1")
 	}
 	f.start(f.names...)
-	f.wantOutput("a1", "drain service:s0", 0, "in force")
+	f.wantOutput("a1", "drain service:s0 --yes", 0, "in force")
 	upgrade(`[{"kind":"drain","subject":"service:s1","set":"2020-01-01T00:00:00Z"}]`)
 	f.expectState("a1", 0, "service:s0")
 	f.edit("  - {name: a2", "  # {name: a2")
@@ -131,7 +131,7 @@ func TestOverridesOfRemovedSubjectsCanBeCleared(t *testing.T) {
 	f.start(f.names...)
 	drains := []string{"node:b1", "site:b", "service:s0", "service:s1@b1"}
 	for _, subject := range drains {
-		f.wantOutput("a1", "drain "+subject, 0, "in force")
+		f.wantOutput("a1", "drain --yes "+subject, 0, "in force")
 	}
 	f.wantOutput("a1", "switch s0 --to b1", 0, "in force")
 	f.edit("  - {name: b1", "  # {name: b1")
@@ -148,7 +148,7 @@ func TestOverridesOfRemovedSubjectsCanBeCleared(t *testing.T) {
 func TestDamagedDrainsAreRecoveredWithAnAlarm(t *testing.T) {
 	f := newStorageFleet(t, "a1")
 	f.start("a1")
-	f.wantOutput("a1", "drain service:s0", 0, "in force")
+	f.wantOutput("a1", "drain service:s0 --yes", 0, "in force")
 	file := filepath.Join(f.dir, "a1", drainsFile)
 	f.must(os.Truncate(file, 0))
 	f.restart("a1")
@@ -170,7 +170,7 @@ func TestDrainIsStoredAfterAFullDisk(t *testing.T) {
 				t.Fatalf("filling the disk: %v", err)
 			}
 			f.start(names...)
-			f.wantOutput("a1", "drain service:s0", 0, "in force")
+			f.wantOutput("a1", "drain service:s0 --yes", 0, "in force")
 			f.expectState("a1", 1, "service:s0")
 			f.must(os.Remove(filler))
 			f.expectState("a1", 0, "service:s0")
@@ -279,9 +279,9 @@ func TestAcknowledgedCommandsSurviveKill(t *testing.T) {
 func TestCommandAtARestartedNodeReplacesOlderOnes(t *testing.T) {
 	f := newStorageFleet(t, "a1", "a2")
 	f.start("a1")
-	f.wantOutput("a1", "drain service:s0", 0, "in force")
+	f.wantOutput("a1", "drain service:s0 --yes", 0, "in force")
 	f.wantOutput("a1", "undrain service:s0", 0, "cleared")
-	f.wantOutput("a1", "drain service:s1", 0, "in force")
+	f.wantOutput("a1", "drain service:s1 --yes", 0, "in force")
 	f.nodes["a1"].signal(syscall.SIGSTOP)
 	f.edit("settle_timeout: 2s", "settle_timeout: 30s")
 	f.start("a2")

@@ -264,7 +264,9 @@ func (a *Agent) preview(ctx context.Context) (reply, error) {
 
 // previewRollout asks the daemon what a rollout of a configuration would do.
 func (a *Agent) previewRollout(ctx context.Context, text string, plan *planRequest) (reply, error) {
-	answer := reply{Resembles: a.findCloserRevision(plan.Compare), Filtered: plan.NewVIPs.answer(ctx)}
+	answer := reply{
+		Resembles: a.findCloserRevision(plan.Compare), Undoes: a.findUndoneChange(plan.Compare), Filtered: plan.NewVIPs.answer(ctx),
+	}
 	if err := refuseExposedSecrets(text); err != nil {
 		return answer, err
 	}

@@ -15,7 +15,7 @@ import (
 	"rhid/internal/sys/state"
 )
 
-// baseSuffix is appended to the name of a fetched configuration to name the file with its base: rhid.yaml.base.
+// baseSuffix is appended to the name of a configuration to name the file with its base: rhid.yaml.base.
 // That file stays on the operator's machine, so it does not reach other operators with the configuration.
 const baseSuffix = ".base"
 
@@ -25,6 +25,10 @@ type base struct {
 	Running version  `json:"running"`
 	Latest  Revision `json:"latest,omitzero"` // the last entry of the history
 
+	// Unfetched means that a rollout has recorded the base of a file that came from elsewhere, such as rhid init or version control.
+	// Such a file may get a colleague's change without a fetch, so it is not refused for an old base: its content is compared instead.
+	Unfetched bool `json:"unfetched,omitempty"`
+
 	digest string // for a file that was edited on a node: the digest that the node runs, whose files the edit has replaced
 }
 
@@ -33,7 +37,7 @@ func readBase(configuration string) (*base, error) {
 	path := configuration + baseSuffix
 	text, err := config.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil //nolint:nilnil // the file was not fetched
+		return nil, nil //nolint:nilnil // the file was neither fetched nor rolled out
 	}
 	var b base
 	if err == nil {
@@ -43,7 +47,7 @@ func readBase(configuration string) (*base, error) {
 		err = errors.New("it names no configuration")
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%s, which rhid config fetch writes, cannot be used: %w; fetch again, or delete it to roll out without this check",
+		return nil, fmt.Errorf("%s, which records what the cluster ran, cannot be used: %w; fetch again, or delete it",
 			path, err)
 	}
 	return &b, nil
@@ -126,6 +130,11 @@ func (r *Rollout) findBase(running *hostState, plan *Plan) (*base, baseSource, e
 	}
 	source := baseSource{origin: "fetched", override: "delete " + r.File + baseSuffix}
 	b, err := readBase(r.File)
+	if b != nil && b.Unfetched {
+		r.lacksOwnBase = true
+		r.isLatest = !slices.ContainsFunc(r.nodes, func(n *node) bool { return n.host.inForce() && !b.covers(n.host) })
+		return nil, source, nil
+	}
 	if b == nil && err == nil {
 		source.override = "delete the comment '# Fetched at' in the file"
 		b = r.baseOfMark(running, plan)
@@ -168,14 +177,15 @@ func (r *Rollout) noteEdits(plan *Plan) {
 	}
 }
 
-// advanceBase records that the fetched files are in force, so that the operator can edit them again.
+// advanceBase records that the files are in force, so that the operator can edit them again. A node's own file needs no base.
 func (r *Rollout) advanceBase() {
 	i := slices.IndexFunc(r.nodes, func(n *node) bool { return n.Role != roleRemove })
-	if !r.fetched || i < 0 {
+	if i < 0 || r.editedOn() != nil {
 		return
 	}
-	b := base{Running: r.planned(r.nodes[i]), Latest: r.revision}
-	if err := b.save(r.File); err != nil {
+	b := base{Running: r.planned(r.nodes[i]), Latest: r.revision, Unfetched: !r.fetched}
+	// An unfetched file may be in a read-only checkout. Without a base, its next rollout only asks more readily.
+	if err := b.save(r.File); err != nil && r.fetched {
 		r.Warn(fmt.Sprintf("%v; fetch the configuration again before you next edit %s", err, filepath.Base(r.File)))
 	}
 }

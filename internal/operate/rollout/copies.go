@@ -24,7 +24,7 @@ func (r *Rollout) findBaseOfOriginal() (latest *base, source baseSource) {
 			continue
 		}
 		b, _ := readBase(original) //nolint:errcheck // another program's file may have this suffix
-		if b == nil || r.isOfAnotherCluster(original) {
+		if b == nil || b.Unfetched || r.isOfAnotherCluster(original) {
 			continue
 		}
 		if latest == nil || b.Latest.Number > latest.Latest.Number {
@@ -65,38 +65,68 @@ func (a *Agent) findCloserRevision(files []file) (closest int) {
 
 // countDifferentLines counts the lines that only one of two configurations has, whatever their order and encoding.
 func countDifferentLines(a, b []file) (count int) {
-	surplus := map[string]int{}
-	add := func(files []file, weight int) {
-		for _, f := range files {
-			text, err := textfile.Decode(f.Content)
-			if err != nil {
-				text = f.Content
-			}
-			for line := range strings.Lines(string(text)) {
-				surplus[strings.TrimSpace(line)] += weight
-			}
-		}
+	surplus := asOneText(a).countLines("")
+	for line, n := range asOneText(b).countLines("") {
+		surplus[line] -= n
 	}
-	add(a, 1)
-	add(b, -1)
-	delete(surplus, "")
 	for _, n := range surplus {
 		count += max(n, -n)
 	}
 	return count
 }
 
-// noteUndoneRevisions reports that the file seems to come from an earlier revision, unless that number is 0. Undoing a
-// colleague's revision is a loss. Undoing one's own is often meant, so that gets only a warning.
-func (r *Rollout) noteUndoneRevisions(h *hostState, resembled int, plan *Plan) {
-	if resembled == 0 {
+// findUndoneChange returns the latest revision that was followed by a change which the node still has, and which files lack.
+// It returns 0 if there is none.
+func (a *Agent) findUndoneChange(files []file) int {
+	if files == nil {
+		return 0
+	}
+	planned := asOneText(files)
+	running := asOneText(a.host.Files)
+	after := running // A reload by hand is a change too.
+	for _, revision := range slices.Backward(a.host.Revisions) {
+		stored, err := history(a.History).read(revision.Number)
+		if err != nil {
+			continue
+		}
+		before := asOneText(stored.Files)
+		if planned.undoes(before, after) && !running.undoes(before, after) {
+			return revision.Number
+		}
+		after = before
+	}
+	return 0
+}
+
+// asOneText joins a configuration and its includes, so that neither their paths nor their encodings count in a comparison.
+func asOneText(files []file) fileSet {
+	var all []byte
+	for _, f := range files {
+		text, err := textfile.Decode(f.Content)
+		if err != nil {
+			text = f.Content
+		}
+		all = append(append(all, text...), '\n')
+	}
+	return fileSet{{Content: all}}
+}
+
+// noteUndoneRevisions adds a loss if the file lacks changes that are in force. People share accounts, so an author's name does not
+// show that a change is the operator's own. Only if the cluster last got this very file is that believed, and a warning enough.
+func (r *Rollout) noteUndoneRevisions(h *hostState, answer *reply, plan *Plan) {
+	since := answer.Resembles
+	if since == 0 && !r.isLatest {
+		since = answer.Undoes
+	}
+	if since == 0 {
 		return
 	}
-	text := fmt.Sprintf("changes made since revision %d, which this file resembles more than the running configuration%s",
-		resembled, describeRevision(h.Revisions, h.version()))
-	if slices.ContainsFunc(h.Revisions, func(later Revision) bool { return later.Number > resembled && later.Who != r.Who }) {
-		plan.Losses = append(plan.Losses, text)
-	} else {
+	text := fmt.Sprintf("changes made since revision %d, which this file lacks and the running configuration has%s",
+		since, describeRevision(h.Revisions, h.version()))
+	isColleagues := func(later Revision) bool { return later.Number > since && later.Who != r.Who }
+	if r.isLatest && !slices.ContainsFunc(h.Revisions, isColleagues) {
 		plan.warn("this undoes " + text)
+	} else {
+		plan.Losses = withoutRepeats(append(plan.Losses, text))
 	}
 }

@@ -44,15 +44,13 @@ type node struct {
 
 // Plan is what a rollout is going to do.
 type Plan struct {
-	Losses   []string         // what clients or the cluster will no longer have
+	Losses   []string         // what clients or the cluster will no longer have; the operator must confirm it before Run
 	Outlook  services.Outlook // the differences, and what would move
 	Old, New *config.Config   // Old is nil if it is not known
 	Steps    []Step
 	Warnings []string
 
 	StillRunning []string // the skipped nodes that run, and so keep their configuration
-
-	Protected bool // a node runs with confirm_removals, so Losses must be confirmed before Run
 
 	keepers map[string][]string // the nodes that keep another content than the operator's, by the file's path
 }

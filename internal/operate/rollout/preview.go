@@ -36,7 +36,7 @@ func (r *Rollout) preview(plan *Plan) error {
 		plan.Steps = append(plan.Steps, Step{Node: n.Node, Action: action})
 	}
 	r.markDrainedServices(plan)
-	r.protectRemovals(plan)
+	r.markConfirmed(plan)
 	r.warnOfBlockedStandbys(plan)
 	return nil
 }
@@ -115,7 +115,8 @@ func (r *Rollout) planUpdate(n *node, plan *Plan) error {
 func (r *Rollout) askForPreview(n *node, plan *Plan) (reply, error) {
 	pending := n.newSecrets()
 	q := &planRequest{AwaitsFiles: len(pending) > 0, NewVIPs: queryOfNewVIPs(parseRunning(r.previousOf(n)), n.cfg, n.Node)}
-	if r.lacksOwnBase && n == r.inForce() {
+	isReloadedByHand := n.host.inForce() && !n.host.version().matches(n.host.lastRevision().version())
+	if r.lacksOwnBase && (n == r.inForce() || isReloadedByHand) {
 		q.Compare = r.files
 	}
 	answer, err := n.agent.call(request{Op: opPreview, Text: config.Text(n.cfg), Plan: q})
@@ -125,7 +126,7 @@ func (r *Rollout) askForPreview(n *node, plan *Plan) (reply, error) {
 	if err != nil {
 		answer.Outlook = nil
 	}
-	r.noteUndoneRevisions(n.host, answer.Resembles, plan)
+	r.noteUndoneRevisions(n.host, &answer, plan)
 	return answer, judgeFiltered(n.Node, answer.Filtered, plan)
 }
 

@@ -87,6 +87,7 @@ type reply struct {
 	IsStopped bool              `json:"is_stopped,omitempty"` // No daemon runs with the fetched files.
 
 	Resembles int `json:"resembles,omitempty"` // an earlier revision that is closer to the compared files than the running ones are
+	Undoes    int `json:"undoes,omitempty"`    // a revision whose following change the compared files lack
 
 	Filtered []readback.Filtered `json:"filtered,omitempty"` // of the previewed configuration's new VIPs
 
@@ -165,7 +166,7 @@ type change struct {
 	// Planned says that Restart and Reload are the whole plan. Without it, the daemon may still demand a restart.
 	Planned bool `json:"planned,omitempty"`
 
-	Confirmed bool `json:"confirmed,omitempty"` // the operator has confirmed the removals, as confirm_removals demands
+	Confirmed bool `json:"confirmed,omitempty"` // the operator has confirmed the removals, and a drain to a blocked or full node
 
 	// Who and Why are for the journal.
 	Who string `json:"who,omitempty"`

@@ -34,14 +34,9 @@ func withoutRepeats(items []string) []string {
 	})
 }
 
-// protectRemovals marks the plan as protected if any node runs with confirm_removals; the new file's setting does not
-// count. A protected plan with removals runs only after the operator has confirmed them, so its steps tell the daemons
-// that they are confirmed.
-func (r *Rollout) protectRemovals(plan *Plan) {
-	plan.Protected = slices.ContainsFunc(r.nodes, func(n *node) bool {
-		return n.host.Status != nil && n.host.Status.Config.ConfirmRemovals
-	})
+// markConfirmed tells the nodes that the operator has confirmed the rollout. A plan with losses runs only after that.
+func (r *Rollout) markConfirmed(plan *Plan) {
 	for _, n := range r.nodes {
-		n.Confirmed = plan.Protected && len(plan.Losses) > 0
+		n.Confirmed = r.Yes || len(plan.Losses) > 0
 	}
 }

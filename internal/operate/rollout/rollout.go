@@ -35,6 +35,7 @@ type Rollout struct {
 	DryRun  bool
 	NoCopy  bool          // the nodes have the files already
 	Restart bool          // even if a reload would do
+	Yes     bool          // the operator has given --yes
 	Revert  bool          // the operator has asked for an earlier revision
 	Wait    time.Duration // for each drain, start and verification
 
@@ -56,10 +57,11 @@ type Rollout struct {
 
 	settle time.Duration // in place of settleTime, for tests
 
-	fetched  bool     // the files have a base, which the rollout advances
+	fetched  bool     // the files come from rhid config fetch
 	revision Revision // the one that is in force afterwards
 
 	lacksOwnBase bool // Nothing records for certain what the files were derived from.
+	isLatest     bool // The cluster has not changed since this file was last rolled out.
 
 	unreached []string // new services and VIPs that do not work
 	committed bool

@@ -154,6 +154,43 @@ func TestCopyOfAFetchedFileDoesNotUndoAColleague(t *testing.T) {
 	must(t, p.rollOut(Rollout{File: elsewhere, Who: "alice"}))
 }
 
+// Alice's file was never fetched, like one from rhid init or Git. She shares root with Bob.
+func TestUnfetchedFileDoesNotUndoAColleague(t *testing.T) {
+	p := startPair(t)
+	const asked = "changes made since revision"
+	rollOut := func(path string) error { return p.rollOut(Rollout{File: path, Who: "root@lb"}) }
+	alice := t.TempDir() + "/rhid.yaml"
+	write(t, alice, readText(t, p.a.file()))
+	edit(t, alice, "alice0", "alice1")
+	must(t, rollOut(alice))
+	edit(t, alice, "alice1", "alice2") // The base shows that she replaces her own change.
+	must(t, rollOut(alice))
+
+	edit(t, p.b.file(), "rise: 1", "rise: 2")
+	must(t, rollOut(p.b.file()))
+	if exists(p.b.file() + baseSuffix) {
+		t.Error("a node's own file has got a base")
+	}
+	wantError(t, rollOut(alice), "every change since")
+	edit(t, alice, "interval: 200ms", "interval: 250ms") // This is the line that Bob has changed.
+	wantError(t, rollOut(alice), asked)
+	withoutBase := t.TempDir() + "/rhid.yaml"
+	write(t, withoutBase, readText(t, p.b.file()))
+	edit(t, withoutBase, "alice2", "alice0") // It has the last change, and lacks an earlier one.
+	wantError(t, rollOut(withoutBase), asked)
+	p.wantEverywhere("rhid.yaml", "rise: 2")
+
+	write(t, alice, readText(t, p.b.file())) // She pulls Bob's change from Git, which leaves her base as it is.
+	edit(t, alice, "services:\n", "# CHG3\nservices:\n")
+	must(t, rollOut(alice))
+
+	edit(t, p.a.file(), "rise: 2", "rise: 3")
+	_, err := p.a.client.ReloadWith(t.Context(), control.ReloadRequest{})
+	must(t, err)
+	edit(t, alice, "alice2", "alice3")
+	wantError(t, rollOut(alice), asked)
+}
+
 // An include may be the operator's link, as in sites-enabled.
 func TestRetiredLinkKeepsItsTarget(t *testing.T) {
 	p := startPair(t)

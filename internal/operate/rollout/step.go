@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -35,7 +36,7 @@ type step struct {
 // apply carries out the change, and returns a note of what it has done.
 func (s *step) apply(ctx context.Context) (string, error) {
 	if s.Drain || s.Role == roleRemove {
-		if err := s.drain(ctx); err != nil {
+		if err := s.drain(ctx, s.Confirmed); err != nil {
 			return "", err
 		}
 	}
@@ -120,7 +121,7 @@ func (s *step) update(ctx context.Context) (string, error) {
 }
 
 func (s *step) restart(ctx context.Context) error {
-	if err := s.drain(ctx); err != nil {
+	if err := s.drain(ctx, s.Confirmed); err != nil {
 		return err
 	}
 	s.restarted = true
@@ -137,8 +138,8 @@ func (s *step) restart(ctx context.Context) error {
 }
 
 // drain drains the node, and waits until it may be stopped. It leaves an operator's drain as it is, and does nothing
-// on a node without a cluster, which has nobody to hand over to.
-func (s *step) drain(ctx context.Context) error {
+// on a node without a cluster, which has nobody to hand over to. Unless it is confirmed, it refuses a blocked or full successor.
+func (s *step) drain(ctx context.Context, isConfirmed bool) error {
 	socket, status, err := s.agent.findDaemon(ctx)
 	if err != nil || status.Cluster == nil {
 		return err
@@ -156,7 +157,7 @@ func (s *step) drain(ctx context.Context) error {
 		return err
 	}
 	s.drained = true // the drain expires by itself, in case this process is killed
-	return s.agent.run(ctx, self, "drain", "--socket", socket, "--why", drainReason,
+	return s.agent.run(ctx, self, "drain", "--socket", socket, "--why", drainReason, "--yes="+strconv.FormatBool(isConfirmed),
 		"--for", s.Limit.String(), "--wait", s.Wait.String(), subject)
 }
 
@@ -290,7 +291,7 @@ func (s *step) rollBack(ctx context.Context) (note string, err error) {
 	case s.restarted && changed && !restored:
 		err = errors.Join(err, errors.New("it was restarted, and no node has the previous file: restore that, and restart it"))
 	case s.restarted && (changed || !s.runs(ctx)):
-		_ = s.drain(ctx) // restore the previous configuration even if the drain fails
+		_ = s.drain(ctx, true) // restore the previous configuration even if the drain fails
 		err = errors.Join(err, s.systemctl(ctx, "restart", "rhid"))
 	case s.reloaded, s.restarted && replacedFiles: // a secret or a data file changes no digest
 		err = errors.Join(err, s.reloadPrevious(ctx, restored))

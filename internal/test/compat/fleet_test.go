@@ -43,7 +43,7 @@ type rolloutCase struct {
 // templateFile is a data file, which is beside the operator's configuration if that names it.
 const templateFile = "alert.tmpl"
 
-// rolloutCases use every operation and every role of the protocol.
+// rolloutCases use every operation and every role of the protocol. Their files have no base, so undoing an earlier case needs --yes.
 func rolloutCases() []rolloutCase {
 	pair := func(f *fleet) string {
 		return regexp.MustCompile(`  - \{name: n3.*\n|n3, `).ReplaceAllString(f.config, "") + "include: [checks.yaml]\n"
@@ -58,7 +58,7 @@ func rolloutCases() []rolloutCase {
 			writeFile(f.t, f.hosts[1].Dir+"/ready", "")
 			return edited
 		}},
-		{"add", "", func(f *fleet) string {
+		{"add", "--yes", func(f *fleet) string {
 			check(f.t, os.Remove(f.hosts[2].Dir+"/gossip.keys"))
 			return f.config + "journal: {max_age: 1000h}\n"
 		}},
@@ -70,7 +70,7 @@ func rolloutCases() []rolloutCase {
 		{"skip", "--skip n3 --why CHG-1 --yes", func(f *fleet) string {
 			return strings.Replace(f.config, "delay: 1s", "delay: 2s", 1) + "journal: {max_age: 1000h}\n"
 		}},
-		{"data", "--why CHG-2", func(f *fleet) string { // no drill runs, so the webhook is never called
+		{"data", "--why CHG-2 --yes", func(f *fleet) string { // no drill runs, so the webhook is never called
 			webhook := fmt.Sprintf(`{url: "http://%s:%d/", template_file: %s/%s}`, f.router, serverPort, packagedDir, templateFile)
 			return f.config + "journal: {max_age: 1000h}\nnotify: [{name: chat, events: [drill], webhook: " + webhook + "}]\n"
 		}},

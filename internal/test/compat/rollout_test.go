@@ -187,7 +187,9 @@ func TestRolloutCLI(t *testing.T) {
 			dir := dir + "/" + c.name
 			session := readSession(t, dir)
 			login := func(node string, ssh invocation) { replayReplies(t, dir, session, node, ssh) }
-			rollouts.Go(func() { runRollout(t, binary(t), c, dir, dir, login) })
+			source := t.TempDir() // The rollout writes a base there.
+			copyDir(t, dir, source)
+			rollouts.Go(func() { runRollout(t, binary(t), c, source, dir, login) })
 		}
 		rollouts.Wait()
 	})

@@ -65,7 +65,7 @@ func recordShadowState(c *testCluster, dir string) {
 	n := c.nodes[0]
 	c.start()
 	n.mustRun("drain service:atm@n1 --why new-certificate")
-	n.mustRun("drain service:esign --why retired")
+	n.mustRun("drain service:esign --yes --why retired")
 	n.mustRun("switch pos --to n2 --why load-test --for 24h")
 	verifyEventually(t, dir+"/restored.txt", n.restoredState)
 	n.kill()

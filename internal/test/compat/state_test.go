@@ -16,16 +16,16 @@ func TestClusterState(t *testing.T) {
 		"drain service:vault@n2", "undrain service:vault@n2",
 		"drain node:n3 --why new-disk",
 		"drain service:atm@n1 --why new-certificate",
-		"drain service:esign --why retired",
+		"drain service:esign --yes --why retired",
 		"switch pos --to n2 --why load-test --for 24h",
 	})
 }
 
 func TestSingleNodeState(t *testing.T) {
 	testState(t, "single-node", 1, []string{
-		"drain service:pos", "undrain service:pos",
+		"drain service:pos --yes", "undrain service:pos",
 		"drain service:atm@n1 --why new-certificate --for 400000h",
-		"drain service:esign --why retired",
+		"drain service:esign --yes --why retired",
 	})
 }
 
@@ -76,7 +76,7 @@ func TestShrunkState(t *testing.T) {
 			n := start(t, 1, filepath.Dir(dir)+"/cluster/state")
 			verifyEventually(t, dir+"/inherited.txt", n.overrides)
 			n.mustRun("undrain service:esign")
-			n.mustRun("drain service:pos --why alone")
+			n.mustRun("drain service:pos --yes --why alone")
 			n.stop()
 			stateFields(t, n.Dir+"/state").verify(t, dir+"/fields.txt")
 			n.saveState(dir + "/state")

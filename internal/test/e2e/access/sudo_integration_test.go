@@ -117,7 +117,7 @@ func TestSudoRoles(t *testing.T) {
 		succeeds      bool
 		output        string
 	}{
-		{"a-duty", rhid + "drain service:pos --why CHG1", true, ""},
+		{"a-duty", rhid + "drain service:pos --yes --why CHG1", true, ""},
 		{"a-duty", rhid + "undrain service:pos", true, ""},
 		{"a-duty", rhid + "drain node:nowhere", false, "nowhere"},
 		{"a-duty", rhid + "keys rotate", false, denied},
@@ -128,12 +128,12 @@ func TestSudoRoles(t *testing.T) {
 		{"a-admin", "sudo rhid keys rotate", false, "one node"},
 		{"a-audit", "rhid audit show", false, "may not read"},
 		{"a-audit", "rhid audit verify", false, "may not read"},
-		{"a-audit", "rhid drain service:pos", false, "use sudo"},
+		{"a-audit", "rhid drain service:pos --yes", false, "use sudo"},
 		{"a-audit", rhid + "audit verify", true, "with the hash"},
 		{"a-audit", rhid + "audit verify --record 1:" + strings.Repeat("0", 64), false, "does not have the given hash"},
 		{"a-audit", rhid + "audit availability -o csv", true, "total,pos"},
 		{"a-audit", rhid + "audit show drain service:pos", false, "unknown command"},
-		{"a-audit", rhid + "drain service:pos", false, denied},
+		{"a-audit", rhid + "drain service:pos --yes", false, denied},
 		{"a-audit", rhid + "doctor --bundle /var/lib/rhid/bundle.tar.gz", false, denied},
 		{"a-audit", rhid + "drill report --html /var/lib/rhid/report.html", false, denied},
 		{"a-audit", "sudo rhid audit show", false, denied},

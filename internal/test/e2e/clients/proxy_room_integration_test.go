@@ -171,7 +171,7 @@ func (b *bank) wantWarnings(sentence string) {
 	if out := b.rhid("doctor"); !strings.Contains(out, "PROBLEM proxy-room on lb-bj-1: if lb-bj-2 fails, "+sentence) {
 		b.t.Errorf("doctor lacks %q:\n%s", sentence, out)
 	}
-	warnings, _, isInForce := strings.Cut(b.rhid("drain node:lb-bj-2 --wait 30s"), "in force:")
+	warnings, _, isInForce := strings.Cut(b.rhid("drain node:lb-bj-2 --yes --wait 30s"), "in force:")
 	if !isInForce || !strings.Contains(warnings, "warning: "+sentence) {
 		b.t.Errorf("the drain lacks %q:\n%s", sentence, warnings)
 	}

@@ -246,7 +246,7 @@ func (f *featureLab) holdConnections(through string, options lab.TerminalOptions
 
 func (f *featureLab) checkTerminalsSurviveWithdrawal() {
 	check := f.holdConnections("a withdrawal", lab.TerminalOptions{Held: 20, Idle: 20})
-	f.lb1.Rhid("drain", "service:atm")
+	f.lb1.Rhid("drain", "service:atm", "--yes")
 	for _, vip := range f.atm {
 		f.WaitFor("the withdrawal of "+vip.String(), patience, func() bool { return f.routeAtRouter(vip) == "" })
 	}

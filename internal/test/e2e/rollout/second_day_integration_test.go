@@ -164,7 +164,7 @@ func (f *fleet) linkInStateDirectory() {
 
 func (f *fleet) mistypeVIP() {
 	client := f.lab.Node("client").Probe("10.255.0.10:8080", 50*time.Millisecond)
-	f.fail(f.edit("10.255.0.10", "10.255.0.19"), "rhid.yaml",
+	f.fail(f.edit("10.255.0.10", "10.255.0.19"), "rhid.yaml --yes",
 		"REMOVES VIP 10.255.0.10/32 of web", "The routers need a change first", "permit 10.255.0.19/32", "every node is back")
 	f.awaitRest()
 	if result := client.Stop(); result.LongestOutage > 10*time.Second {
@@ -181,12 +181,12 @@ func (f *fleet) changeVIP() {
 	if out := f.succeed(moved, "--yes"); !strings.Contains(out, "lb-1: reloaded and verified") {
 		f.t.Error("the new VIP is not verified")
 	}
-	f.want(f.op, "rhid rollout --revision 1 --from 10.1.0.12 --why CHG2", true, "revision 1 is in force")
+	f.want(f.op, "rhid rollout --revision 1 --from 10.1.0.12 --why CHG2 --yes", true, "revision 1 is in force")
 	f.want(f.op, "rhid config history --from 10.1.0.11", true, "root@lb-4 CHG1", "3 (running)", "return to revision 1: CHG2")
 	if f.hosts[0].Run("cat /etc/rhid/rhid.yaml") != strings.TrimSpace(original) {
 		f.t.Error("that is not the first file")
 	}
-	f.succeed(original, "")
+	f.succeed(original, "--yes")
 }
 
 func (f *fleet) addService() {
@@ -194,14 +194,14 @@ func (f *fleet) addService() {
 	added := f.edit("allow: [", "allow: [10.255.0.20/32, ", "\n# For Prometheus", pos+"\n# For Prometheus")
 	f.underLoad(func() {
 		f.fail(added, "rhid.yaml --wait 12s", "permit 10.255.0.20/32", "is in force, but clients do not reach", "the routers' filter may lack it")
-		f.succeed(f.config, "")
+		f.succeed(f.config, "--yes")
 		f.configureRouter(added)
-		f.fail(added, "rhid.yaml --wait 12s", "is in force, but clients do not reach", "port 8583 of 10.255.0.20 accepts no connections")
-		f.succeed(f.config, "")
+		f.fail(added, "rhid.yaml --wait 12s --yes", "is in force, but clients do not reach", "port 8583 of 10.255.0.20 accepts no connections")
+		f.succeed(f.config, "--yes")
 		for _, h := range f.hosts {
 			f.lab.Node(h.Name).Serve(":8583")
 		}
-		f.succeed(added, "")
+		f.succeed(added, "--yes")
 	})
 }
 

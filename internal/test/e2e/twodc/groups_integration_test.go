@@ -46,7 +46,7 @@ func (d *dc) paymentsOn(atm, pos string) {
 
 func testGroupRefusals(d *dc) {
 	for command, want := range map[string]string{
-		"drain group:cards":             `no group "cards"`,
+		"drain group:cards --yes":       `no group "cards"`,
 		"drain group:payments@":         `no node ""`,
 		"switch group:payments --to c1": `does not name "c1"`,
 		"switch atm --to site:c":        `site "c"`,

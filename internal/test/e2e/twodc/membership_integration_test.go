@@ -50,7 +50,7 @@ func testRemoveAndAdd(d *dc) {
 
 func testReinstall(d *dc) {
 	d.up(membershipSettings())
-	d.Node("b1").Rhid("drain", "service:esign", "--wait", "30s")
+	d.Node("b1").Rhid("drain", "service:esign", "--yes", "--wait", "30s")
 	d.calm(time.Second)
 	loads := d.startClients("atm", "pos", "counter")
 	d.Node("a1").StopRhid(d.proc["a1"], dcUp)

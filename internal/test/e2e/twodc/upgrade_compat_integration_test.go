@@ -42,7 +42,7 @@ func (d *dc) testUpgradeAndRollback() {
 	a1 := d.Node("a1")
 	a1.Must(released, "drain", "service:atm@a1", "--why", "new disk", "--wait", "60s")
 	a1.Must(current, "switch", "pos", "--to", "a1", "--for", "2h", "--wait", "60s")
-	a1.Must(current, "drain", "service:esign")
+	a1.Must(current, "drain", "service:esign", "--yes")
 	d.waitActive("esign", "-")
 	overrides := d.overridesAt("a1", 3)
 	d.waitOverridesInForce(overrides)
