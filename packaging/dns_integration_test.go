@@ -31,7 +31,7 @@ dns:
 // dnsUnderShippedUnit shows that the confined server works behind a VIP that checks it, and
 // finds the daemon's socket again after systemd has replaced its directory.
 func dnsUnderShippedUnit(t *testing.T, deb string) {
-	h := hostlab.StartHosts(t, deb, dnsConf, 1)[0]
+	h := hostlab.StartHosts(t, deb, dnsConf+"confirm_removals: false\n", 1)[0] // The second start replaces an address.
 	waitForAnswer := func(server, want string) {
 		t.Helper()
 		h.Until(server+" answers "+want, func() bool { return h.Ask("dig +short +time=1 @"+server+" www.gslb.example") == want })

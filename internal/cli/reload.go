@@ -3,13 +3,17 @@ package cli
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"slices"
+	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"rhid/internal/api/control"
 	"rhid/internal/api/controlhttp"
+	"rhid/internal/config"
+	"rhid/internal/daemon"
 	"rhid/services"
 )
 
@@ -68,7 +72,9 @@ func reload(cmd *cobra.Command, request control.ReloadRequest, wait time.Duratio
 	c := client(cmd)
 	out := cmd.OutOrStdout()
 	before, err := c.Status(cmd.Context())
-	if err != nil {
+	if err != nil && hasYesFlag(cmd) {
+		return confirmWhileStopped(defaultConfig, cmd.Flag("socket").Value.String(), err)
+	} else if err != nil {
 		return err
 	}
 	// Without a terminal the daemon refuses the removals itself, because it must remember that and raise the alarm.
@@ -111,6 +117,22 @@ func reload(cmd *cobra.Command, request control.ReloadRequest, wait time.Duratio
 	}
 	report.Outages = outagesSince(cmd, c, &before, began)
 	return err
+}
+
+// confirmWhileStopped confirms the removals of a file for the next start, if cause means that its daemon is stopped. The
+// result is an error all the same, because nothing has been reloaded.
+func confirmWhileStopped(file, socket string, cause error) error {
+	if !errors.Is(cause, fs.ErrNotExist) && !errors.Is(cause, syscall.ECONNREFUSED) {
+		return cause
+	}
+	cfg, err := config.LoadAlone(file, hostName())
+	if err != nil || cfg.Control.Socket != socket {
+		return cause
+	}
+	if err := daemon.ConfirmNextStart(cfg); err != nil {
+		return fmt.Errorf("%w\nthe file is not confirmed for the next start: %s", cause, err.Error())
+	}
+	return fmt.Errorf("%w\nnothing was reloaded, but the next start may carry out the removals of %s", cause, file)
 }
 
 func newConfirmCmd() *cobra.Command {

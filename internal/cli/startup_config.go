@@ -47,8 +47,8 @@ func loadStartupConfig(opts *daemon.Options, stderr io.Writer) error {
 
 // distrustFile returns why a valid file that differs from the last good copy must not be used, or nil.
 func distrustFile(opts *daemon.Options, saved *daemon.LastGood, stderr io.Writer) error {
-	if opts.Config.Written.Digest == saved.Unconfirmed {
-		return errors.New("the file was refused for its removals, or loaded with --confirm and never confirmed")
+	if err := daemon.Contain(func() error { return saved.Guard(opts.Config) }); err != nil {
+		return err
 	}
 	if err := earlierCrash(opts, saved); err != nil {
 		return err
@@ -81,7 +81,10 @@ func (e failedStartError) Unwrap() error { return e.error }
 // host lacks. It replaces the process, because a failed start may leave sockets and goroutines behind. It returns
 // only if there is no other configuration to try.
 func restartFromLastGood(opts daemon.Options, cause error) error {
-	if opts.LastGoodDir == "" || opts.FileError != nil {
+	if opts.FileError != nil {
+		return fmt.Errorf("%w\nthat was the last good configuration; the file was not used: %s", cause, opts.FileError.Error())
+	}
+	if opts.LastGoodDir == "" {
 		return cause
 	}
 	saved, err := daemon.ReadLastGood(opts.LastGoodDir)

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"encoding/json"
+	"flag"
 	"fmt"
 	"io"
 	"os"
@@ -31,7 +32,8 @@ func TestStartupChild(*testing.T) {
 		go panic("a bug")
 		select {}
 	}
-	os.Exit(run([]string{"run", "-c", filepath.Join(dir, "rhid.yaml"), "--last-good", "--last-good-dir", dir}, os.Stdout, os.Stderr))
+	args := []string{"run", "-c", filepath.Join(dir, "rhid.yaml"), "--last-good", "--last-good-dir", dir}
+	os.Exit(run(append(args, flag.Args()...), os.Stdout, os.Stderr))
 }
 
 func startupOptions(dir string) *daemon.Options {

@@ -39,6 +39,8 @@ type commands struct {
 	log      *slog.Logger
 	noDrills error      // why drills are refused, or nil
 	drillMu  sync.Mutex // makes checking and writing a drill's intent one step
+
+	clearingOrphans sync.Mutex // keeps two goroutines from clearing, and journalling, the same override
 }
 
 // Intend sets or clears an operator override and replicates it.

@@ -3,6 +3,7 @@ package daemon
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"log/slog"
 	"os"
@@ -65,6 +66,8 @@ type lastGoodStore struct {
 	log     *slog.Logger
 	pending atomic.Pointer[lastGoodUpdate]
 
+	pendingConfirmation atomic.Pointer[config.Config]
+
 	mu         sync.Mutex // orders the writes, and guards the fields below
 	replaced   *LastGood  // the copy of the previous configuration; nil if this process has not replaced one
 	replacedAt time.Time
@@ -92,17 +95,32 @@ func openLastGood(opts *Options, stateDir *state.Dir) *lastGoodStore {
 func (x *reloader) recordStartupConfig(cfg *config.Config, fileError error) {
 	x.warnOfSecrets(cfg)
 	if fileError == nil {
+		if confirmation, confirmed := cfg.ReadConfirmation(); confirmed {
+			x.undoableUntil = confirmation.UndoableUntil
+			x.orphaned = findOrphans(x.model(), x.overrides())
+		}
 		go x.keepOnceRunning(cfg)
 		return
 	}
 	logPanic(x.log, fileError)
-	x.lastErr = fmt.Sprintf("started from the last good configuration: %v; correct the file and run rhid reload", fileError)
+	x.lastErr = fmt.Sprintf("started from the last good configuration: %v", fileError)
+	if removal, ok := errors.AsType[*removalError](fileError); ok { // its text has the correction
+		x.awaited = removal.refused.Written.Digest
+	} else {
+		x.lastErr += "; correct the file and run rhid reload"
+	}
 	x.log.Error("started from the last good configuration", "error", fileError)
 }
 
 // keepOnceRunning saves the startup configuration once the event loop has completed its first turn. A file with which
 // the daemon does not get that far must not replace the copy that the next start needs.
 func (x *reloader) keepOnceRunning(cfg *config.Config) {
+	if x.lastGood == nil { // Otherwise the confirmation stays until the copy is written.
+		if err := dropConfirmation(cfg); err != nil {
+			x.log.Error("the confirmation of this start was not deleted", "error", err)
+		}
+		return
+	}
 	_ = x.inLoop(context.Background(), func() error { // fails only when the daemon stops
 		if x.model().Config == cfg { // a reload that came first has decided what to keep
 			x.lastGood.save(cfg, "")
@@ -115,7 +133,16 @@ func (x *reloader) keepOnceRunning(cfg *config.Config) {
 // failovers.
 func (s *lastGoodStore) save(cfg *config.Config, unconfirmed string) {
 	if s != nil {
+		s.pendingConfirmation.Store(nil)
 		s.pending.Store(&lastGoodUpdate{cfg: cfg, unconfirmed: unconfirmed})
+		go s.flush()
+	}
+}
+
+// confirm lets the next start use a configuration that is in force, but does not replace the copy because its checks fail.
+func (s *lastGoodStore) confirm(cfg *config.Config) {
+	if s != nil {
+		s.pendingConfirmation.Store(cfg)
 		go s.flush()
 	}
 }
@@ -127,13 +154,16 @@ func (s *lastGoodStore) flush() {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	update := s.pending.Swap(nil)
-	if update == nil {
-		return
+	if update := s.pending.Swap(nil); update != nil {
+		if err := Contain(func() error { return s.write(update) }); err != nil {
+			s.log.Error("the last good configuration was not saved", "error", err)
+			logPanic(s.log, err)
+		}
 	}
-	if err := Contain(func() error { return s.write(update) }); err != nil {
-		s.log.Error("the last good configuration was not saved", "error", err)
-		logPanic(s.log, err)
+	if cfg := s.pendingConfirmation.Swap(nil); cfg != nil {
+		if err := ConfirmNextStart(cfg); err != nil {
+			s.log.Error("the configuration was not confirmed for the next start", "error", err)
+		}
 	}
 }
 
@@ -147,7 +177,10 @@ func (s *lastGoodStore) write(update *lastGoodUpdate) error {
 	s.dir.PutJSON(lastGoodFile, LastGood{
 		Node: s.node, Text: config.Text(update.cfg), Digest: written.Digest, Shared: written.Shared, Unconfirmed: update.unconfirmed,
 	})
-	return s.dir.Flush()
+	if err := s.dir.Flush(); err != nil {
+		return err
+	}
+	return dropConfirmation(update.cfg)
 }
 
 // takeBack restores the previous copy if the present one is still on probation. The event loop calls it when it

@@ -45,6 +45,9 @@ type reloader struct {
 	systemd    *systemd
 	lastGood   *lastGoodStore
 
+	overrides     func() []cluster.Intent
+	changeIsFinal func(context.Context) // is called outside the loop when a change may have become final
+
 	reading   []request // the requests that wait for the file being read; nil if no read is in progress
 	requests  []request // the requests that have arrived during that read
 	loaded    time.Time
@@ -53,6 +56,10 @@ type reloader struct {
 	proposed  []failover.Regression // the regressions that the reload in progress would cause
 	unsettled []forecast            // forecasts of applied reloads whose failing checks may not be down yet
 	rollback  *rollback             // nil unless a reload awaits confirmation
+
+	awaited       string           // the digest of the file that the start has refused for its removals, until a reload succeeds
+	undoableUntil time.Time        // until when the rollout that has started this daemon may roll it back
+	orphaned      []cluster.Intent // the overrides whose subject or target this node has removed
 }
 
 func (x *reloader) describe(s *report.Snapshot) {
@@ -103,6 +110,7 @@ func (x *reloader) ReloadWith(ctx context.Context, r control.ReloadRequest) (con
 	select {
 	case err := <-done:
 		x.lastGood.flush()
+		x.changeIsFinal(ctx)
 		return *q.result, err
 	case <-x.stopped:
 		return control.ReloadResult{}, errEnded
@@ -231,6 +239,8 @@ func (x *reloader) tryReload(r *preparedReload, now time.Time) error {
 		return err
 	}
 	x.loaded = now
+	x.awaited = ""
+	x.noteOrphans(r.from)
 	if len(r.forecast.regressions) > 0 {
 		x.dropSettledForecasts()
 		r.forecast.applied = time.Now()

@@ -12,10 +12,8 @@ import (
 
 	"rhid/checks"
 	"rhid/cluster"
-	"rhid/internal/config"
 	"rhid/internal/config/model"
 	"rhid/internal/failover"
-	"rhid/internal/sys/prose"
 	"rhid/services"
 )
 
@@ -25,9 +23,6 @@ const (
 	askServable        = "servable"
 	askServableTimeout = 3 * time.Second
 )
-
-// maxNamedRemovals keeps a refusal short enough for an alarm.
-const maxNamedRemovals = 5
 
 // forecast is the expected effect of a reload on this node's health.
 type forecast struct {
@@ -88,36 +83,6 @@ func (x *reloader) forecastReload(ctx context.Context, from, next *model.Model, 
 	wg.Wait()
 	f.covered, f.outage = findCover(f.regressions, servable)
 	return f, err
-}
-
-// guardRemovals refuses a reload that removes something while confirm_removals is in force, unless a request
-// has confirmed that.
-func (x *reloader) guardRemovals(ctx context.Context, from, next *model.Model) error {
-	if !from.Config.ConfirmRemovals {
-		return nil
-	}
-	removals := config.Removals(from.Config, next.Config)
-	if len(removals) == 0 {
-		return nil
-	}
-	named := prose.List(removals, maxNamedRemovals)
-	if err := from.NeedsRestart(next); err != nil { // no reload can confirm this file, so it must remain able to start
-		return fmt.Errorf("it removes %s, and a restart would not ask about that; %w", named, err)
-	}
-	return x.inLoop(ctx, func() error {
-		confirmed := from.Config
-		if x.rollback != nil {
-			confirmed = x.rollback.to
-		}
-		// Undoing a provisional reload removes only what was never confirmed, and must always be possible.
-		undoes := next.Digest == confirmed.Written.Digest
-		if undoes || slices.ContainsFunc(x.reading, func(q request) bool { return q.Yes }) {
-			return nil
-		}
-		// The file stays on the disk. Without this mark, the next crash or reboot would carry out its removals.
-		x.lastGood.save(confirmed, next.Digest)
-		return fmt.Errorf("it removes %s, and confirm_removals is in force; correct the file, or run rhid reload --yes if that is meant", named)
-	})
 }
 
 func findCover(regressions []failover.Regression, peers map[string]map[string]bool) (covered []failover.Regression, outage error) {

@@ -69,11 +69,15 @@ func (x *reloader) commitReload(r *preparedReload) control.ReloadResult {
 			x.scheduleRollback(r.from.Config, q.ConfirmWithin)
 		}
 	}
-	if pending := x.rollback; pending != nil {
-		result.RollbackAt = pending.at
-		x.lastGood.save(pending.to, x.model().Digest)
-	} else if len(result.Failing) == 0 && x.model().Digest != r.from.Digest { // repeating a bad reload does not make it good
-		x.lastGood.save(x.model().Config, "")
+	switch m := x.model(); {
+	case x.rollback != nil:
+		result.RollbackAt = x.rollback.at
+		x.lastGood.save(x.rollback.to, m.Digest)
+	case m.Digest == r.from.Digest: // repeating a bad reload does not make it good
+	case len(result.Failing) == 0:
+		x.lastGood.save(m.Config, "")
+	default:
+		x.lastGood.confirm(m.Config)
 	}
 	return result
 }

@@ -68,6 +68,7 @@ func (x *reloader) finishRollback(r *preparedReload, err error) {
 
 // Confirm keeps the configuration in force and cancels its rollback.
 func (x *reloader) Confirm(ctx context.Context, who string) error {
+	defer x.changeIsFinal(ctx)
 	defer x.lastGood.flush()
 	return x.inLoop(ctx, func() error {
 		if x.rollback == nil || x.rollbackTarget() != nil {

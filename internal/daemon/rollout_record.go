@@ -3,13 +3,16 @@ package daemon
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"rhid/internal/api/control"
 )
 
 // RecordRollout journals the end of a rollout, with the operator's reason.
 func (x *reloader) RecordRollout(ctx context.Context, r control.RolloutRecord) error {
+	defer x.changeIsFinal(ctx)
 	return x.inLoop(ctx, func() error {
+		x.undoableUntil = time.Time{}
 		m := x.model()
 		event := control.Event{Kind: "daemon", Subject: m.Self.Name, What: "rolled-out", Who: r.Who, Detail: m.Digest}
 		if r.Undone {

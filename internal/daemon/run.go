@@ -136,6 +136,10 @@ func (d *Daemon) startTasks(m *model.Model, task taskStarter) {
 		task("journals of others", d.journals.Run)
 		task("service states", d.states.Run)
 	}
+	if removal, ok := errors.AsType[*removalError](d.opts.FileError); ok {
+		task("confirmation", func(ctx context.Context) error { d.awaitConfirmation(ctx, removal.refused); return nil })
+	}
+	task("orphaned overrides", d.watchOrphans)
 	task("kernel", d.world.Run)
 	task("lease", func(ctx context.Context) error { return d.keepLease(ctx, m.Kernel) })
 	task("announcer", d.announcer.Run)

@@ -114,14 +114,15 @@ func (d *Daemon) createParts(self string) {
 		model:     func() *model.Model { return l.m },
 		endpoints: d.endpoints, system: d.system, runner: d.runner, cluster: d.cluster, journal: d.journal, log: d.log,
 		systemd: d.systemd, lastGood: openLastGood(&d.opts, d.state), loaded: now, failedAt: now,
+		overrides: d.storedIntents, changeIsFinal: d.clearOrphans,
 	}
 	d.answerers = map[string]answerer{
 		askChecks: d.answerChecks, askDoctor: d.answerDoctor, askRoom: d.answerRoom, askDrill: d.answerDrill, askServable: d.answerServable,
 		peers.SubjectLocal: d.answerLocal, recording.SubjectAlarms: d.alarms.Answer, replication.SubjectJournal: d.journals.AnswerJournal,
 		replication.SubjectCopy: d.journals.ReceivePush, replication.SubjectArchive: d.journals.AnswerArchive,
 		askUnwatched: d.answerUnwatched, askPushedFiles: answerPushedFiles, askServers: d.answerServers,
-		askConnections: d.answerConnections,
-		askLatency:     func(_ context.Context, _, request string) ([]byte, error) { return d.latency.Load().Answer(request) },
+		askConnections: d.answerConnections, askStanding: d.answerStanding,
+		askLatency: func(_ context.Context, _, request string) ([]byte, error) { return d.latency.Load().Answer(request) },
 	}
 	if d.standby != nil {
 		d.answerers[askStandbyProbes] = func(_ context.Context, _, request string) ([]byte, error) { return d.standby.Answer(request) }

@@ -126,7 +126,7 @@ func TestUpgradeIgnoresObsoleteDrains(t *testing.T) {
 	f.expectState("a1", 0)
 }
 
-func TestOverridesOfRemovedSubjectsCanBeCleared(t *testing.T) {
+func TestOverridesEndWithTheirSubjects(t *testing.T) {
 	f := newStorageFleet(t, "a1", "a2", "b1")
 	f.start(f.names...)
 	drains := []string{"node:b1", "site:b", "service:s0", "service:s1@b1"}
@@ -137,10 +137,7 @@ func TestOverridesOfRemovedSubjectsCanBeCleared(t *testing.T) {
 	f.edit("  - {name: b1", "  # {name: b1")
 	f.edit("  - {name: s0", "  # {name: s0")
 	f.restart("a1", "a2")
-	for _, subject := range drains {
-		f.wantOutput("a1", "undrain --wait 30s "+subject, 0, "cleared")
-	}
-	f.wantOutput("a1", "switch s0 --auto", 0, "cleared")
+	f.expectState("a1", 0)
 	f.expectState("a2", 0)
 	f.wantOutput("a1", "undrain node:b1", 1, `"b1"`)
 }

@@ -101,6 +101,12 @@ func Require(m *model.Model, subject services.Subject) error {
 	}
 }
 
+// IsOrphan reports whether the subject or target of a stored override names something that is not configured.
+func IsOrphan(m *model.Model, i cluster.Intent) bool {
+	hasTarget := i.Kind == Pin || i.Kind == Shift
+	return Require(m, services.ParseSubject(i.Subject)) != nil || (hasTarget && Require(m, services.ParseTarget(i.Arg)) != nil)
+}
+
 // RequireNode refuses a name that is not a configured node.
 func RequireNode(m *model.Model, name string) error {
 	if !slices.ContainsFunc(m.Nodes, func(n services.Node) bool { return n.Name == name }) {

@@ -1,7 +1,11 @@
 package rollout
 
 import (
+	"errors"
+	"io/fs"
+	"os"
 	"slices"
+	"time"
 
 	"rhid/internal/config"
 	"rhid/services"
@@ -36,7 +40,44 @@ func withoutRepeats(items []string) []string {
 
 // markConfirmed tells the nodes that the operator has confirmed the rollout. A plan with losses runs only after that.
 func (r *Rollout) markConfirmed(plan *Plan) {
+	if r.before == nil {
+		r.addRemovalsOfStoppedNodes(plan)
+	}
 	for _, n := range r.nodes {
 		n.Confirmed = r.Yes || len(plan.Losses) > 0
 	}
+}
+
+// addRemovalsOfStoppedNodes compares the file with those of an earlier rollout. It is for a cluster in which no daemon runs.
+func (r *Rollout) addRemovalsOfStoppedNodes(plan *Plan) {
+	for _, n := range r.nodes {
+		if len(n.host.Revisions) == 0 || n.host.Digest == "" {
+			continue
+		}
+		if old := parseRunning(n.host); old != nil {
+			plan.Losses = withoutRepeats(slices.Concat(plan.Losses, config.Removals(old, n.cfg)))
+		}
+	}
+}
+
+// confirmNextStart lets the daemon's next start carry out the removals of the node's present files, which the plan has
+// already put to the operator. A node without a state directory has never run, so it has nothing to lose.
+func (s *step) confirmNextStart(undoableUntil time.Time) error {
+	cfg, err := config.LoadAlone(s.agent.host.Path, s.Node)
+	if err != nil {
+		return err
+	}
+	if _, err := os.Stat(cfg.Cluster.StateDir); errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	s.confirmation = cfg.ConfirmationPath()
+	return s.files.disk.put(file{Path: s.confirmation, Content: cfg.EncodeConfirmation(undoableUntil), ownMode: 0o644})
+}
+
+// withdrawConfirmation deletes the step's confirmation, which a daemon that has failed to start has left behind.
+func (s *step) withdrawConfirmation() error {
+	if s.confirmation == "" {
+		return nil
+	}
+	return s.files.disk.unlink(s.confirmation)
 }

@@ -29,6 +29,8 @@ type step struct {
 	change
 	files installation
 
+	confirmation string // the path of the confirmation that the step has written for the daemon's start
+
 	// These record what the step has done to the node, and so what a rollback must undo.
 	drained, reloaded, restarted, started, stopped bool
 }
@@ -51,6 +53,9 @@ func (s *step) apply(ctx context.Context) (string, error) {
 	case roleCopy:
 		return "has the files; its daemon stays stopped", nil
 	case roleStart:
+		if err := s.confirmNextStart(time.Now().Add(s.Limit)); err != nil {
+			return "", err
+		}
 		s.started = true
 		return "started", s.systemctl(ctx, "enable", "--now", "rhid")
 	default:
@@ -124,6 +129,9 @@ func (s *step) restart(ctx context.Context) error {
 	if err := s.drain(ctx, s.Confirmed); err != nil {
 		return err
 	}
+	if err := s.confirmNextStart(time.Now().Add(s.Limit)); err != nil {
+		return err
+	}
 	s.restarted = true
 	if err := s.systemctl(ctx, "restart", "rhid"); err != nil {
 		return err
@@ -190,6 +198,11 @@ func (s *step) commit(ctx context.Context) (warning string, err error) {
 	var warnings []string
 	if err := s.record(); err != nil {
 		warnings = append(warnings, "the configuration is not in its history: "+err.Error())
+	}
+	if s.Role == roleCopy {
+		if err := s.confirmNextStart(time.Time{}); err != nil {
+			warnings = append(warnings, "its next start may refuse the file: "+err.Error())
+		}
 	}
 	if s.reloaded || s.restarted || s.started || len(s.Record) > 0 {
 		if err := s.journal(ctx, control.RolloutRecord{Revision: s.newRevision().Number}); err != nil {
@@ -281,6 +294,7 @@ func (s *step) rollBack(ctx context.Context) (note string, err error) {
 	if s.started {
 		err = s.systemctl(ctx, "disable", "--now", "rhid")
 	}
+	err = errors.Join(err, s.withdrawConfirmation())
 	replacedFiles := len(s.files.replaced) > 0
 	note, restored, filesErr := s.restoreFiles()
 	err = errors.Join(err, filesErr)
@@ -292,7 +306,7 @@ func (s *step) rollBack(ctx context.Context) (note string, err error) {
 		err = errors.Join(err, errors.New("it was restarted, and no node has the previous file: restore that, and restart it"))
 	case s.restarted && (changed || !s.runs(ctx)):
 		_ = s.drain(ctx, true) // restore the previous configuration even if the drain fails
-		err = errors.Join(err, s.systemctl(ctx, "restart", "rhid"))
+		err = errors.Join(err, s.confirmNextStart(time.Time{}), s.systemctl(ctx, "restart", "rhid"))
 	case s.reloaded, s.restarted && replacedFiles: // a secret or a data file changes no digest
 		err = errors.Join(err, s.reloadPrevious(ctx, restored))
 	}

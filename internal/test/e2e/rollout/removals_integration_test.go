@@ -44,7 +44,7 @@ func (f *fleet) protectRemovals() {
 		f.want(standby, "rhid reload", false, "it removes service pos", "rhid reload --yes")
 		f.want(standby, "systemctl reload rhid", false)
 		standby.Run("systemctl restart rhid")
-		if config := f.status(standby).Config; config.Digest != digest || !strings.Contains(config.LastError, "refused for its removals") {
+		if config := f.status(standby).Config; config.Digest != digest || !strings.Contains(config.LastError, "it removes service pos") {
 			f.t.Errorf("after a restart with the refused file: %+v", config)
 		}
 		f.awaitRest()
