@@ -1,12 +1,17 @@
 package rollout
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"io/fs"
+	"net/netip"
 	"os"
 	"slices"
 	"time"
 
+	"rhid/checks"
+	"rhid/internal/api/control"
 	"rhid/internal/config"
 	"rhid/services"
 )
@@ -80,4 +85,66 @@ func (s *step) withdrawConfirmation() error {
 		return nil
 	}
 	return s.files.disk.unlink(s.confirmation)
+}
+
+// withdrawRemovedServices drains the services that this node announces, and that the new file removes with all their VIPs.
+// The nodes that have restarted cannot take them over, so the drain of this node would never end. The daemons clear
+// these drains once the removal is final.
+func (s *step) withdrawRemovedServices(ctx context.Context) error {
+	_, status, err := s.agent.findDaemon(ctx)
+	if err != nil {
+		return err
+	}
+	self := findNode(status, s.Node)
+	if status.Cluster == nil || self == nil {
+		return nil
+	}
+	cfg, err := config.LoadAlone(s.agent.host.Path, s.Node)
+	if err != nil {
+		return err
+	}
+	for _, name := range removedServices(status, cfg) {
+		if !slices.Contains(self.Announcing, name) {
+			continue
+		}
+		drain := control.Intent{Kind: "drain", Subject: "service:" + name, Why: drainReason, For: checks.Millis(s.Limit)}
+		if err := s.agent.client(ctx).Intend(ctx, drain); err != nil {
+			return err
+		}
+		s.withdrawn = append(s.withdrawn, drain.Subject)
+	}
+	return nil
+}
+
+// removedServices returns the services of a status of which next has neither the name nor a VIP.
+func removedServices(status *control.Status, next *config.Config) (removed []string) {
+	names := map[string]bool{}
+	vips := map[netip.Prefix]bool{}
+	for i := range next.Services {
+		names[next.Services[i].Name] = true
+		for _, vip := range next.Services[i].VIPs {
+			vips[vip] = true
+		}
+	}
+	whole := wholeNames(status)
+	for i := range status.Services {
+		service := &status.Services[i]
+		stays := names[cmp.Or(whole[service.Name], service.Name)]
+		for _, paths := range service.Paths.ByVIP() {
+			stays = stays || vips[paths[0].VIP]
+		}
+		if !stays {
+			removed = append(removed, service.Name)
+		}
+	}
+	return removed
+}
+
+// restoreRemovedServices undoes withdrawRemovedServices.
+func (s *step) restoreRemovedServices(ctx context.Context) (err error) {
+	for _, subject := range s.withdrawn {
+		undrain := control.Intent{Kind: "drain", Subject: subject, Why: drainReason, Clear: true}
+		err = errors.Join(err, s.agent.client(ctx).Intend(ctx, undrain))
+	}
+	return err
 }

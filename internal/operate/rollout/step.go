@@ -31,6 +31,8 @@ type step struct {
 
 	confirmation string // the path of the confirmation that the step has written for the daemon's start
 
+	withdrawn []string // the removed services that the step has drained, as subjects
+
 	// These record what the step has done to the node, and so what a rollback must undo.
 	drained, reloaded, restarted, started, stopped bool
 }
@@ -126,6 +128,9 @@ func (s *step) update(ctx context.Context) (string, error) {
 }
 
 func (s *step) restart(ctx context.Context) error {
+	if err := s.withdrawRemovedServices(ctx); err != nil {
+		return err
+	}
 	if err := s.drain(ctx, s.Confirmed); err != nil {
 		return err
 	}
@@ -313,7 +318,7 @@ func (s *step) rollBack(ctx context.Context) (note string, err error) {
 	if err == nil && (replacedFiles || s.reloaded || s.restarted || s.stopped) {
 		_ = s.journal(ctx, control.RolloutRecord{Undone: true}) // the rollback has succeeded all the same
 	}
-	return note, errors.Join(err, s.undrain(ctx))
+	return note, errors.Join(err, s.undrain(ctx), s.restoreRemovedServices(ctx))
 }
 
 func (s *step) runs(ctx context.Context) bool {
