@@ -220,6 +220,7 @@ func TestDNSServerState(t *testing.T) {
 		writeFile(t, stored, want)
 		withoutDNS, _, _ := strings.Cut(readFile(t, n.Dir+"/rhid.yaml"), "\ndns:\n")
 		writeFile(t, n.Dir+"/rhid.yaml", withoutDNS)
+		writeFile(t, n.Dir+"/state/confirmed.json", `{"digest":"`+configDigest(t, n.Dir+"/rhid.yaml")+`"}`) // as a rollout does
 		if !n.resolves() {
 			t.Fatal("the answers have ended before the start")
 		}
