@@ -46,7 +46,7 @@ func causesOfUnusableNode() []Rule {
 func causesOfImpairedService() []Rule {
 	return []Rule{
 		serviceOutage(),
-		{InvolvedNode, []string{"node-dead"}},
+		{InvolvedNode, []string{"node-dead", "node-absent"}},
 		{SameService, []string{"stepped-down", "route-refused", "cannot-serve", "route-gone"}},
 	}
 }

@@ -544,6 +544,24 @@ func redundancyRows() []Row {
 			}},
 		},
 		{
+			Code: "node-absent", Severity: Warning, Scope: ClusterWide, Headline: Healthy, FromDrift: false,
+			Follows: []Rule{{SameNode, []string{"wrong-key", "wrong-identity", "wrong-cluster", "protocol-version"}}},
+			Grade:   GradeOwnCheck, Command: reachNode,
+			English: Text{
+				Title: "A node stays away",
+				Meaning: "For 15 minutes, rhid has been stopped on a node or has not been heard from there, so that node can take " +
+					"nothing over. The alarm is not raised while the node or its site is drained.",
+				Advice: "Start rhid on that host. If it does not start, `journalctl -u rhid` there says why. If the host is meant " +
+					"to stay away, run `rhid drain node:NAME` on another node, or remove it from the configuration.",
+			},
+			Chinese: Text{
+				Title:   "节点长时间不在线",
+				Meaning: "某节点上的 rhid 已停止或一直没有消息，已达 15 分钟，该节点无法接管任何服务。节点或其站点处于排空状态时不产生此告警。",
+				Advice: "在该主机上启动 rhid。若无法启动，在其上执行 `journalctl -u rhid` 查看原因。若该主机需要长期停机，" +
+					"请在另一个节点上执行 `rhid drain node:NAME`，或将其从配置中删除。",
+			},
+		},
+		{
 			Code: "isolated", Severity: Warning, Scope: OneNode, Headline: Healthy, FromDrift: false,
 			Follows: nil,
 			Grade:   GradeProblem, Command: "ip -brief address; nft list ruleset # is the uplink up, and TCP and UDP port {gossip-port} open?",

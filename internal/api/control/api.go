@@ -285,7 +285,8 @@ const (
 	AlarmJournal        = "journal" // events cannot be written to disk
 	AlarmNotify         = "notify"  // notifications cannot be delivered to a receiver
 	AlarmNodeDead       = "node-dead"
-	AlarmIsolated       = "isolated" // no other node is reachable
+	AlarmNodeAbsent     = "node-absent" // a node stays away without a drain
+	AlarmIsolated       = "isolated"    // no other node is reachable
 
 	AlarmDNSServerDown = "dns-server-down" // rhid dns is not connected, or cannot listen
 	AlarmDNSStale      = "dns-stale"       // rhid dns does not use the latest answer table

@@ -11,7 +11,7 @@ const (
 )
 
 // FindingNodeAbsent is the code of the finding that a node has stopped, or has never been heard.
-const FindingNodeAbsent = "node-absent"
+const FindingNodeAbsent = AlarmNodeAbsent
 
 // Finding is one result of `rhid doctor`.
 type Finding struct {

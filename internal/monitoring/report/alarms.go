@@ -51,7 +51,7 @@ func (s *Snapshot) Raised() []control.Alarm {
 	}
 	return slices.Concat(out, s.refusalAlarms(out), s.neighbourAlarms(), s.foreignRouteAlarms(), s.hostAlarms(), s.Alarms, s.dnsAlarms(),
 		s.linkAlarms(), s.degradedAlarms(), blindAlarm(s.Checks), s.clusterAlarms(), s.driftAlarms(), s.forwardingAlarms(), s.groupAlarms(),
-		s.neverReachedAlarms(), s.fullLinkAlarms(), s.stallAlarms(), s.lineAlarms(), s.serverAlarms())
+		s.neverReachedAlarms(), s.fullLinkAlarms(), s.stallAlarms(), s.lineAlarms(), s.serverAlarms(), s.absentNodeAlarms())
 }
 
 // alarmAt returns an alarm about one node's part in a service.

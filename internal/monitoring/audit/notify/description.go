@@ -32,7 +32,7 @@ func (n *Notifier) describe(a *Alert) {
 		return
 	}
 	node := a.Host
-	if a.Name == control.AlarmNodeDead || a.Name == "node" {
+	if a.Name == control.AlarmNodeDead || a.Name == control.AlarmNodeAbsent || a.Name == "node" {
 		node = cmp.Or(a.Subject, node)
 	}
 	d := n.Descriptions()
