@@ -624,7 +624,8 @@ sites:
 
 # Each entry describes a member of the cluster, which is usually a load balancer's host.
 nodes:
-  # The daemon finds its own entry by comparing this with the host name, or with its `--node` flag. (required)
+  # The daemon finds its own entry by comparing this with the host name, or with its `--node` flag. If the host
+  # name matches no node, it takes the node whose address the host has. (required)
   - name: lb-bj-1
     # This line, in any language, describes the node on the status page and in notifications.
     description: "rack 12"

@@ -103,14 +103,14 @@ func ownNode(cfg *config.Config, given string) (string, error) {
 	if given != "" {
 		return given, nil
 	}
-	host := hostName()
-	if node, ok := cfg.NodeForHost(host); ok {
-		return node, nil
-	}
 	if len(cfg.Nodes) == 1 {
 		return cfg.Nodes[0].Name, nil
 	}
-	return "", usagef("the configuration has no node with the host name %q; say which one this is with --node", host)
+	node, err := cfg.FindNode(hostName())
+	if err != nil {
+		return "", usagef("%v; correct the host's name, or say which node this is with --node", err)
+	}
+	return node, nil
 }
 
 // lockMemory keeps a host that is short of memory from stalling this process. The process also works without that.

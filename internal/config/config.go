@@ -535,7 +535,8 @@ type Router struct {
 
 // Node is a load-balancer host.
 type Node struct {
-	// The daemon finds its own entry by comparing this with the host name, or with its `--node` flag.
+	// The daemon finds its own entry by comparing this with the host name, or with its `--node` flag. If the host name matches no
+	// node, it takes the node whose address the host has.
 	Name string `yaml:"name" required:"true"`
 
 	// This line, in any language, describes the node on the status page and in notifications.

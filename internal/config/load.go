@@ -21,8 +21,8 @@ type Errors = strict.Errors
 // ErrUnreadable is wrapped in the error for a file that cannot be read.
 var ErrUnreadable = errors.New("reading the configuration")
 
-// Load reads, completes and validates the configuration for the named node, or for the first node if none
-// has that name. It also checks the password files. The error is of type Errors, or wraps ErrUnreadable.
+// Load reads, completes and validates the configuration for the node that FindNode finds by a name, or else for the first
+// node. It also checks the password files. The error is of type Errors, or wraps ErrUnreadable.
 func Load(path, node string) (*Config, error) {
 	cfg, err := load(path, node, ReadFile, ReadFile)
 	if err == nil && cfg.Written.Secrets.Leaks != nil {

@@ -2,6 +2,7 @@ package config
 
 import (
 	"fmt"
+	"net/netip"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -251,8 +252,11 @@ func (u *unfolding) variables(root *strict.Node) (written, filled *strict.Node) 
 	reader := &place{vars: &strict.Node{Kind: strict.Map}}
 	if nodes := places["nodes"]; len(nodes) > 0 {
 		all := names(nodes, placeName)
-		name, _ := matchHostName(all, u.node)
-		reader = &nodes[max(0, slices.Index(all, name))]
+		addressOf := func(i int) netip.Addr { return addressIn(root.Get("nodes").Items[i], nodes[i].vars) }
+		reader = &nodes[0]
+		if name, err := findNode(all, u.node, addressOf, ownAddresses); err == nil {
+			reader = &nodes[slices.Index(all, name)]
+		}
 	}
 	return written, written.Each(func(step any, n *strict.Node) *strict.Node {
 		p := strict.Path{step}

@@ -179,7 +179,7 @@ func (q *queries) TestCheck(ctx context.Context, name string) ([]control.CheckTe
 
 // TestCheckOf runs a check of a configuration once, as the daemon of a node would.
 func TestCheckOf(ctx context.Context, cfg *config.Config, node, name string) ([]control.CheckTest, error) {
-	if name, ok := cfg.NodeForHost(node); ok {
+	if name, err := cfg.FindNode(node); err == nil {
 		node = name
 	}
 	m, err := model.New(cfg, node, model.Extra{})

@@ -250,8 +250,9 @@ func (r *Rollout) prepareChange(n *node, plan *Plan) (err error) {
 	default:
 		n.Role = roleStart
 	}
-	if found, _ := n.cfg.NodeForHost(n.host.Name); n.Role == roleStart && found != n.Node && len(n.cfg.Nodes) > 1 {
-		return fmt.Errorf("the host at %s is called %q, and finds its entry by that name; rename the node or the host", n.address, n.host.Name)
+	// A host whose name matches no node finds its entry by its address.
+	if found, ok := n.cfg.NodeForHost(n.host.Name); n.Role == roleStart && ok && found != n.Node {
+		return fmt.Errorf("the host at %s is called %q, and would start as node %s; rename the node or the host", n.address, n.host.Name, found)
 	}
 	n.Digest = n.cfg.Written.Digest
 	switch status := n.host.Status; {

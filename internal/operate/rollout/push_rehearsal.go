@@ -1,7 +1,6 @@
 package rollout
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"net/netip"
@@ -61,8 +60,9 @@ func (a *Agent) runningNode() *rehearsal.Node {
 	if err != nil {
 		cfg = &config.Config{Kernel: config.Kernel{Readback: config.Readback{FRRDirectory: "/run/frr", BIRDSocket: "/run/bird/bird.ctl"}}}
 	}
-	listed, _ := cfg.NodeForHost(n.Name)
-	n.Name = cmp.Or(listed, n.Name)
+	if listed, err := cfg.FindNode(n.Name); err == nil {
+		n.Name = listed
+	}
 	n.Config = cfg
 	return n
 }
