@@ -1,12 +1,15 @@
 package config
 
 import (
+	"bytes"
+	"cmp"
 	"crypto/tls"
 	"encoding/json"
 	"fmt"
 	"net"
 	"net/url"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"text/template"
@@ -160,28 +163,41 @@ const formatAlertmanager = `[{{range $i, $a := .Alerts}}{{if $i}},{{end}}
   {{- range $name, $text := .FieldTexts}}{{if $text}}, {{json $name}}: {{json $text}}{{end}}{{end}}},
  "startsAt": {{json .Began}}, "endsAt": {{json .Ends}}}{{end}}]`
 
-// Body returns the template of the webhook's body.
+// Body returns the template of the webhook's body. If its file is empty or has text that is not UTF-8, Body returns both the
+// template and an error, because a garbled page is better than none.
 func (w *Webhook) Body(readFile func(string) ([]byte, error)) (*template.Template, error) {
 	text := map[string]string{
 		"json": "{{json .}}", "slack": formatSlack, "alertmanager": formatAlertmanager,
 		"dingtalk": formatBotText, "wecom": formatBotText, "feishu": formatFeishu,
 	}[w.Format]
+	var fault error
 	if w.Template != "" {
 		b, err := textfile.ReadWith(w.Template, readFile)
 		if err != nil {
 			return nil, err
 		}
-		if b, err = textfile.ToUTF8(b); err != nil {
-			return nil, fmt.Errorf("%s: %w", w.Template, err)
+		if err := CheckTemplateEncoding(b); err != nil {
+			fault = fmt.Errorf("%s: %w", w.Template, err)
+		} else if len(bytes.TrimSpace(b)) == 0 {
+			fault = fmt.Errorf("%s is empty; write the body's template into it, or remove template_file", w.Template)
 		}
-		text = string(b)
+		text = strings.ToValidUTF8(string(b), "\ufffd")
 	}
 	inJSON := func(v any) (string, error) { b, err := json.Marshal(v); return string(b), err }
 	t, err := template.New(filepath.Base(w.Template)).Funcs(template.FuncMap{"json": inJSON}).Parse(text)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", w.Template, err)
+		return nil, cmp.Or(fault, fmt.Errorf("%s: %w", w.Template, err))
 	}
-	return t, nil
+	return t, fault
+}
+
+// templateComment matches a comment of text/template.
+var templateComment = regexp.MustCompile(`(?s)\{\{(?:-\s)?/\*.*?\*/(?:\s-)?\}\}`)
+
+// CheckTemplateEncoding returns a *textfile.EncodingError if a decoded template has bytes that are not UTF-8 outside its comments.
+func CheckTemplateEncoding(text []byte) error {
+	onlyLineEnds := func(comment []byte) []byte { return bytes.Repeat([]byte("\n"), bytes.Count(comment, []byte("\n"))) }
+	return textfile.RequireUTF8(templateComment.ReplaceAllFunc(text, onlyLineEnds))
 }
 
 func (v *validator) notify(p strict.Path, all []Notify) {
@@ -216,7 +232,13 @@ func (v *validator) webhook(p strict.Path, w *Webhook) {
 	masked := w.URL == hidden // the output of Show must load
 	isHTTP := err == nil && u.Host != "" && strings.HasPrefix(u.Scheme, "http")
 	v.refuse(!masked && !isHTTP, p.With("url"), "must begin with http:// or https:// and a host")
-	readUsable(v, p.With("template_file"), w.Body)
+	readUsable(v, p.With("template_file"), func(readFile func(string) ([]byte, error)) (*template.Template, error) {
+		body, err := w.Body(readFile)
+		if body != nil { // Its fault fails a check of the file and a reload, but must not keep the services down.
+			return body, nil
+		}
+		return nil, err
+	})
 	if at := p.With("secret_file"); w.SecretFile != "" && v.absolute(at, w.SecretFile) {
 		v.refuse(w.Format != "dingtalk" && w.Format != "feishu", at, "format %s has no signature; use dingtalk or feishu, or remove it", w.Format)
 		readUsable(v, at, func(readFile func(string) ([]byte, error)) (string, error) {

@@ -3,6 +3,7 @@ package config
 import (
 	"errors"
 	"strings"
+	"unicode/utf8"
 
 	"rhid/internal/config/strict"
 	"rhid/internal/sys/textfile"
@@ -79,6 +80,8 @@ func (s *secretInspector) file(n *strict.Node, p strict.Path, path string, oneLi
 		s.leaks.ErrorAt(n, p, "%v", err)
 	case errors.Is(err, textfile.ErrVault), isMisencoded:
 		s.unusable.ErrorAt(n, p, "%v", err)
+	case oneLine && !utf8.ValidString(first):
+		s.unusable.ErrorAt(n, p, "%s: line 1: %s; the other end needs the secret in UTF-8 too", path, textfile.NotUTF8)
 	case oneLine && further > 0:
 		s.warnings.ErrorAt(n, p, "%s has %d lines with text, and only its first line is the secret; "+
 			"remove the others, or decrypt the file if it is encrypted", path, further+1)

@@ -175,7 +175,7 @@ func TestAmbiguousInputNamesLineAndCorrection(t *testing.T) {
 		{"65010", "1.65536", "each half must be 0 to 65535"},
 		{"/32", "/0.0.0.0", "wildcard mask or has gaps; write a prefix length, such as 10.255.0.10/32"},
 		{"/32", "/255.0.255.0", "wildcard mask or has gaps"},
-		{"atm", describe + "Z\xfcrich", "13:1: neither UTF-8 nor GBK; save the file as UTF-8"},
+		{"atm", describe + "Z\xfcrich", "13:1: the text is not UTF-8; save the file as UTF-8"},
 		{"atm", describe + `"a\nb"`, "description: has a line break"},
 		{"atm", describe + strings.Repeat("北", 201), "has 201 characters; shorten it to 200"},
 		{"name: atm", "name：" + describe + ">-\n      a\n      b：c", "12:9: U+FF1A"}, // a repair would alter the block

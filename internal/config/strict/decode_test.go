@@ -9,6 +9,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
+
+	"rhid/internal/sys/textfile"
 )
 
 // sample has a field of every supported form.
@@ -142,8 +144,8 @@ func TestDecodeErrors(t *testing.T) {
 		{"list: - name: x\n", "t:1:7: not valid YAML: a list with '- ' begins in a line of its own"},
 		{"words: [a,,b]\n", "t:1:11: not valid YAML: expected a value"},
 		{"name: \"\\d\"\n", "t:1:8: not valid YAML: \\ has a meaning in double quotes; use single ones, or write \\\\"},
-		{"name: x\nname: \xff\n", "t:2:1: neither UTF-8 nor GBK; save the file as UTF-8"},
-		{"name: b\xe4r\n", "t:1:1: neither UTF-8 nor GBK; save the file as UTF-8"},
+		{"name: x\nname: \xff\n", "t:2:1: " + textfile.NotUTF8},
+		{"name: b\xe4r\n", "t:1:1: " + textfile.NotUTF8},
 		{"na\x01me: x\n", "t:1:3: byte 0x01 is not UTF-8 text"},
 		{"on: true\n", "t:1:1: name: is required"},
 		{"name: ''\n", "t:1:7: name: must not be empty"},

@@ -20,7 +20,7 @@ var lineSuffix = regexp.MustCompile(`(["'\]}]) *(?:[^\P{Zs} ]|\p{Cf})[\p{Zs}\p{C
 // values of a file, and keeps the line numbers. It returns data itself if there are none, or if
 // one may be part of a multi-line value.
 func RepairLayout(data []byte) []byte {
-	text, err := textfile.ToUTF8(data)
+	text, err := textfile.Decode(data)
 	if err != nil || len(text) > MaxBytes || bytes.Count(text, []byte("\n")) > MaxValues {
 		return data
 	}

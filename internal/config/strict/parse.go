@@ -12,6 +12,8 @@ import (
 
 	"go.yaml.in/yaml/v4"
 	"go.yaml.in/yaml/v4/plugin/loaderlimits"
+
+	"rhid/internal/sys/textfile"
 )
 
 const invalidYAML = "not valid YAML: "
@@ -43,8 +45,13 @@ func parse(file string, data []byte, report func(Place, string)) *Node {
 		report(top, fmt.Sprintf("the file has more than %d lines and commas", MaxValues))
 		return nil
 	}
+	data, misencoded := maskForeignBytes(data)
+	if misencoded > 0 {
+		report(Place{file, misencoded, 1}, textfile.NotUTF8)
+		return nil
+	}
 	var roots []*yaml.Node
-	loader, err := yaml.NewLoader(bytes.NewReader(data), yaml.WithPlugin(loaderlimits.New(loaderlimits.DepthFunc(tooDeep))))
+	loader, err := newLoader(data)
 	for err == nil && len(roots) < 2 {
 		var doc *yaml.Node
 		if doc, err = next(loader); err == nil && kindOf(doc.Content[0]) != Null {
@@ -69,6 +76,10 @@ func parse(file string, data []byte, report func(Place, string)) *Node {
 		return b.build(roots[0], 0)
 	}
 	return nil
+}
+
+func newLoader(data []byte) (*yaml.Loader, error) {
+	return yaml.NewLoader(bytes.NewReader(data), yaml.WithPlugin(loaderlimits.New(loaderlimits.DepthFunc(tooDeep))))
 }
 
 // next returns the next document. It recovers from a panic in the library, so that no input can crash the

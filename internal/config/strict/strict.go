@@ -24,7 +24,7 @@ func Read(file string, data []byte) (*Document, error) {
 
 // Add parses another file of the document and returns its root, or nil after an error.
 func (doc *Document) Add(file string, data []byte) *Node {
-	data, err := textfile.ToUTF8(data)
+	data, err := textfile.Decode(data)
 	if err != nil {
 		at, msg := Place{file, 1, 1}, err.Error()
 		if e, ok := errors.AsType[*textfile.EncodingError](err); ok {

@@ -10,8 +10,11 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"golang.org/x/text/width"
+
+	"rhid/internal/sys/textfile"
 )
 
 const (
@@ -56,6 +59,9 @@ func parseCSV(data []byte, source Source, labels *matcher) (*Map, error) {
 			break
 		}
 		line, _ := reader.FieldPos(0)
+		if err := p.checkEncoding(cells, reader); err != nil {
+			return nil, err
+		}
 		if err := p.parseRow(p.clean(cells), line); err != nil {
 			return nil, err
 		}
@@ -162,8 +168,38 @@ func (p *rowParser) uncommentHeaders(text []byte) {
 		cells = p.clean(cells)
 		if p.blank.headings.isHeader(cells, p.blank.named[:], true) && !hasAddress(cells) {
 			line[0] = ' '
+			blankForeignBytes(line)
 		}
 	}
+}
+
+// blankForeignBytes overwrites the bytes of a comment that are not UTF-8.
+func blankForeignBytes(comment []byte) {
+	for i, r := range string(comment) {
+		if r == utf8.RuneError && !bytes.HasPrefix(comment[i:], []byte(string(r))) {
+			comment[i] = '?'
+		}
+	}
+}
+
+// checkEncoding refuses bytes that are not UTF-8 in the row that reader has just read, except in a comment.
+func (p *rowParser) checkEncoding(cells []string, reader *csv.Reader) error {
+	if !slices.ContainsFunc(cells, func(cell string) bool { return !utf8.ValidString(cell) }) {
+		return nil
+	}
+	isFirst := true
+	for i, cell := range cells {
+		label := Normalise(cell)
+		if strings.HasPrefix(label, "#") && (isFirst || p.separator == ' ') {
+			break
+		}
+		if !utf8.ValidString(cell) {
+			line, _ := reader.FieldPos(i)
+			return &textfile.EncodingError{Line: line, Cause: textfile.NotUTF8}
+		}
+		isFirst = isFirst && label == ""
+	}
+	return nil
 }
 
 // clean normalises the cells of a row. If the separator is a space, it also drops a trailing comment, and joins a

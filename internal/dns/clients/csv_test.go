@@ -6,19 +6,18 @@ import (
 	"strings"
 	"testing"
 
-	"golang.org/x/text/encoding/simplifiedchinese"
 	"golang.org/x/text/encoding/unicode"
 )
 
 const plainCSV = "10.0.0.0/8,北方,联通\n2001:db8::/32,,telecom\n"
 
 func spreadsheetForms(t testing.TB) map[string]string {
-	gbk, err := simplifiedchinese.GBK.NewEncoder().String("网段,区域,运营商\r\n" + plainCSV)
-	must(t, err)
 	utf16, err := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(strings.ReplaceAll(plainCSV, ",", "\t"))
 	must(t, err)
 	return map[string]string{
-		"plain": plainCSV, "GBK": gbk, "UTF-16 with tabs": utf16, "BOM": "\ufeff" + plainCSV,
+		"plain": plainCSV, "UTF-16 with tabs": utf16, "BOM": "\ufeff" + plainCSV,
+		"GBK comments":   "# \xb1\xb1\x81\x7c\n # \x95\x5c\n,# \xfc\n# prefix,region,isp,\xb1\xb1\n" + plainCSV,
+		"spaces":         "10.0.0.0/8 北方 联通 # \xb1\xb1\n# prefix isp\n2001:db8::/32 telecom\n",
 		"semicolons":     "sep=;\n" + strings.ReplaceAll(plainCSV, ",", ";"),
 		"full width":     strings.ReplaceAll(plainCSV, ",", "，"),
 		"CR":             strings.ReplaceAll(plainCSV, "\n", "\r"),
@@ -64,8 +63,10 @@ func TestCSVErrorsNameTheLine(t *testing.T) {
 		{plainCSV + "10.1.0.0,10.1.0.255,a,b", "line 3: \"10.1.0.255\" after the address 10.1.0.0 may be"},
 		{plainCSV + "2001:db8::1,a,b", "line 3: 2001:db8::1/128 is not supported"},
 		{plainCSV + "10.1.0.0/16,\"a\n" + plainCSV, "line 3: extraneous or missing"},
-		{plainCSV + "10.1.0.0/16,\xb1\xb1", "line 1: neither UTF-8 nor GBK"},
-		{"10.1.0.0/16,Z\xfcrich", "line 1: neither UTF-8 nor GBK"},
+		{plainCSV + "10.1.0.0/16,\xb1\xb1", "line 3: the text is not UTF-8; save the file as UTF-8"},
+		{plainCSV + "10.1.0.0/16,\"# \xb1\xb1\"", "line 3: the text is not UTF-8"},
+		{"\xcd\xf8\xb6\xce,isp\n" + plainCSV, "line 1: the text is not UTF-8"},
+		{"10.1.0.0/16,Z\xfcrich", "line 1: the text is not UTF-8"},
 		{plainCSV + strings.Repeat(",", maxLineBytes+1), "line 3: longer than"},
 	} {
 		path := writeFile(t, []byte(c.text))

@@ -45,9 +45,9 @@ func readFile(path string, limit int64) ([]byte, error) {
 	return data[:n], nil
 }
 
-// decodeText converts UTF-8, UTF-16 or GBK with any line ending to UTF-8 with LF.
+// decodeText decodes a file as its byte order mark says, and converts any line ending to LF.
 func decodeText(data []byte) ([]byte, error) {
-	data, err := textfile.ToUTF8(data)
+	data, err := textfile.Decode(data)
 	if err != nil {
 		return nil, err
 	}

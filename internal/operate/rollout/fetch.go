@@ -52,6 +52,11 @@ func (s SSH) Fetch(host string, revision int) (*Fetched, error) {
 		}
 		fetched.Data = append(fetched.Data, config.Source{Path: name, Content: f.Content})
 	}
+	if revision != 0 {
+		if err := fetched.convertStoredText(); err != nil {
+			return nil, err
+		}
+	}
 	return fetched, nil
 }
 

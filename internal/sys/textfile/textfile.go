@@ -1,5 +1,5 @@
 // Package textfile reads text as editors and shells save it: in UTF-8 with or
-// without a byte order mark (BOM), or in UTF-16 with one. Errors never quote the content.
+// without a byte order mark (BOM), or in UTF-16 with one. It guesses no other encoding. Errors never quote the content.
 package textfile
 
 import (
@@ -12,7 +12,6 @@ import (
 	"syscall"
 	"unicode/utf8"
 
-	"golang.org/x/text/encoding/simplifiedchinese"
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
 )
@@ -25,6 +24,9 @@ type EncodingError struct {
 
 func (e *EncodingError) Error() string { return fmt.Sprintf("line %d: %s", e.Line, e.Cause) }
 
+// NotUTF8 is the cause of an EncodingError for bytes in another encoding.
+const NotUTF8 = "the text is not UTF-8; save the file as UTF-8, or convert it from its encoding, as with iconv -f GBK -t UTF-8"
+
 func encodingErrorAt(text []byte, offset int, cause string) error {
 	return &EncodingError{Line: bytes.Count(text[:offset], []byte("\n")) + 1, Cause: cause + "; save the file as UTF-8"}
 }
@@ -32,8 +34,8 @@ func encodingErrorAt(text []byte, offset int, cause string) error {
 // replacement is what a decoder puts in place of bytes that are invalid in its encoding.
 const replacement = "\ufffd"
 
-// Decode converts UTF-16 to UTF-8 and removes a leading BOM. Other data is returned unchanged,
-// because a password or a path must keep its bytes, whatever their 8-bit encoding.
+// Decode converts UTF-16 to UTF-8 and removes a leading BOM. Other data is returned unchanged. Only the reader of a format
+// knows its comments, so that reader refuses the bytes that are not UTF-8 elsewhere.
 func Decode(data []byte) ([]byte, error) {
 	text, _, err := transform.Bytes(unicode.BOMOverride(transform.Nop), data)
 	if err != nil {
@@ -48,35 +50,16 @@ func Decode(data []byte) ([]byte, error) {
 	return bytes.TrimLeft(text, "\ufeff"), nil
 }
 
-// ToUTF8 is Decode for a file whose characters matter, and not its bytes. It reads what is not UTF-8 as GBK.
-func ToUTF8(data []byte) ([]byte, error) {
-	data, err := Decode(data)
-	if err != nil || utf8.Valid(data) {
-		return data, err
-	}
-	text, err := simplifiedchinese.GB18030.NewDecoder().Bytes(data)
-	if err != nil {
-		return nil, err
-	}
-	invalid := bytes.Index(text, []byte(replacement))
-	if invalid < 0 && !hasAdjacentHighBytes(data) {
-		invalid = bytes.IndexFunc(text, func(r rune) bool { return r >= utf8.RuneSelf })
-	}
-	if invalid >= 0 {
-		return nil, encodingErrorAt(text, invalid, "neither UTF-8 nor GBK")
-	}
-	return text, nil
-}
-
-// hasAdjacentHighBytes reports whether data has two non-ASCII bytes in a row, as every Chinese text does. The decoder
-// alone would accept Latin-1 too, and turn the "ür" of "Zürich" into a Chinese character.
-func hasAdjacentHighBytes(data []byte) bool {
-	for i := 1; i < len(data); i++ {
-		if data[i-1] >= utf8.RuneSelf && data[i] >= utf8.RuneSelf {
-			return true
+// RequireUTF8 returns an *EncodingError for the first line of a decoded text that is not UTF-8.
+func RequireUTF8(text []byte) error {
+	number := 0
+	for line := range bytes.Lines(text) {
+		number++
+		if !utf8.Valid(line) {
+			return &EncodingError{Line: number, Cause: NotUTF8}
 		}
 	}
-	return false
+	return nil
 }
 
 // Read returns the content of a file as Decode converts it.

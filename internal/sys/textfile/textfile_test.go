@@ -1,6 +1,7 @@
 package textfile
 
 import (
+	"errors"
 	"strings"
 	"testing"
 	"unicode/utf8"
@@ -13,6 +14,7 @@ func TestDecode(t *testing.T) {
 		{"UTF-8", "密码\n", "密码\n", ""},
 		{"8-bit bytes stay", "\xef\xc3\xdc", "\xef\xc3\xdc", ""},
 		{"BOM", "\ufeffpw", "pw", ""},
+		{"8-bit bytes stay after a BOM", "\ufeff\xb1\xb1", "\xb1\xb1", ""},
 		{"UTF-16LE", "\xff\xfep\x00\xc6\x5b", "p密", ""},
 		{"UTF-16BE", "\xfe\xff\x00p\x5b\xc6", "p密", ""},
 		{"UTF-16LE without BOM", "p\x00w\x00", "", "without a byte order mark"},
@@ -28,21 +30,14 @@ func TestDecode(t *testing.T) {
 	}
 }
 
-func TestToUTF8(t *testing.T) {
-	for data, want := range map[string]string{
-		"北京":                  "北京",
-		"\xb1\xb1\xbe\xa9":    "北京",
-		"\xd6\xec\xe9\x46":    "朱镕",
-		"\xff\xfe\x17\x53":    "北",
-		"a\nZ\xfcrich":        "line 2: neither UTF-8 nor GBK; save the file as UTF-8",
-		"\xb1\xb1\n\ncaf\xe9": "line 3: neither UTF-8 nor GBK; save the file as UTF-8",
-	} {
-		got, err := ToUTF8([]byte(data))
-		if err != nil {
-			got = []byte(err.Error())
+func TestRequireUTF8(t *testing.T) {
+	for text, line := range map[string]int{"北京\n\ufffd": 0, "\xb1\xb1\xbe\xa9": 1, "a\r\nZ\xfcrich": 2, "北京\n\ncaf\xe9": 3} {
+		got := 0
+		if e, ok := errors.AsType[*EncodingError](RequireUTF8([]byte(text))); ok {
+			got = e.Line
 		}
-		if string(got) != want {
-			t.Errorf("%q: got %q, want %q", data, got, want)
+		if got != line {
+			t.Errorf("%q: got line %d, want %d", text, got, line)
 		}
 	}
 }
@@ -53,9 +48,6 @@ func FuzzDecode(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text string) {
 		if got, err := Decode([]byte(text)); err == nil && strings.HasPrefix(string(got), "\ufeff") {
 			t.Errorf("the BOM remains in %q", got)
-		}
-		if got, err := ToUTF8([]byte(text)); err == nil && !utf8.Valid(got) {
-			t.Errorf("%q is not UTF-8", got)
 		}
 		encoded, err := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String("x" + text)
 		if err != nil || !utf8.ValidString(text) || strings.ContainsAny(text, "\x00"+replacement) {

@@ -39,7 +39,7 @@ func postWebhook(ctx context.Context, w *config.Webhook, m Message) error {
 
 func buildRequest(ctx context.Context, w *config.Webhook, m Message) (*http.Request, error) {
 	bodyTemplate, err := w.Body(config.ReadFile)
-	if err != nil {
+	if bodyTemplate == nil { // A template in a wrong encoding is still sent.
 		return nil, err
 	}
 	var rendered bytes.Buffer

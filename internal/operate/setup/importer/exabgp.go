@@ -62,7 +62,7 @@ func parseExaBGP(s *source) (*directive, error) {
 
 func continues(text string) bool {
 	text = strings.TrimFunc(text, isBlank)
-	return strings.HasSuffix(text, `\`) && !strings.HasPrefix(text, "#")
+	return endsWithBackslash(text) && !strings.HasPrefix(text, "#")
 }
 
 func exabgpLine(t *tree, l line) error {

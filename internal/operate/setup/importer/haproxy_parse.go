@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"rhid/internal/sys/textfile"
 )
 
 // This file reads HAProxy's configuration into sections (HAProxy configuration manual, chapter 2). It keeps only the
@@ -226,7 +228,7 @@ func (p *haproxyParser) beginSection(d *directive) error {
 	case s.name() == "":
 		return d.errorf("%s: the section has no name; write one after the keyword", d.keyword())
 	case !utf8.ValidString(s.name()):
-		d.failf(notUTF8)
+		d.failf(textfile.NotUTF8)
 	case hasUnsetVariable(s.name()):
 		reportUnsetVariable(d, s.name())
 	}

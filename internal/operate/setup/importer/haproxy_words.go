@@ -132,7 +132,7 @@ func (v *haproxyVariables) split(l line, s *source) ([]string, error) {
 		rest = rest[size:]
 	}
 	if quote != 0 {
-		return nil, l.errorf("a quote is not closed")
+		return nil, l.unclosedQuoteError()
 	}
 	out.endWord()
 	return out.words, nil

@@ -300,6 +300,21 @@ func TestEncodingsGiveTheSameResult(t *testing.T) {
 	}
 }
 
+// In GBK and Shift-JIS, the second byte of a character may be a backslash or a brace.
+func TestSecondBytesAreNoSyntax(t *testing.T) {
+	for format, text := range map[string]string{Keepalived: vrrp("priority 150"), ExaBGP: healthcheck("--cmd true --ip 10.255.0.10")} {
+		want, _ := importTexts(t, format, pair(), text)
+		if got, err := importTexts(t, format, pair(), strings.ReplaceAll(text, "\n", " # \x83\x7d\x95\x5c\n")); err != nil || got != want {
+			t.Errorf("%s with comments: %v\n%s", format, err, cmp.Diff(want, got))
+		}
+		for _, first := range []string{"description \"\x95\x5c\";\n", "description \x83\x7d;\n"} {
+			if _, err := importTexts(t, format, pair(), first+text); err == nil || !strings.Contains(err.Error(), ":1: the text is not UTF-8") {
+				t.Errorf("%s with %q: got %v", format, first, err)
+			}
+		}
+	}
+}
+
 // BenchmarkImport reports how much longer 1,000 services take than 100, with the validation that the command adds.
 func BenchmarkImport(b *testing.B) {
 	templates := map[string]string{

@@ -46,7 +46,7 @@ func (p *keepalivedParser) preprocess(l line) (line, error) {
 			return l, l.errorf("the line depends on the host name; give --node for each file")
 		case condition != nil:
 			l.text = p.conditional(l.place, condition[1] == "^", condition[2], condition[3])
-		case strings.HasPrefix(l.text, "~"), definition != nil && strings.HasSuffix(l.text, `\`):
+		case strings.HasPrefix(l.text, "~"), definition != nil && endsWithBackslash(l.text):
 			return l, l.errorf("~SEQ, ~LST and multi-line parameters are not supported; write the lines out")
 		case definition != nil:
 			p.parameters[definition[1]] = definition[2]

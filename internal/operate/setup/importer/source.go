@@ -122,12 +122,10 @@ func (d *directive) checkQuotes() {
 	}
 }
 
-const notUTF8 = "the text is not UTF-8; convert the file, for example with iconv -f GBK -t UTF-8"
-
 // checkTranslatedText refuses bytes that are not UTF-8 where the translation has used them. Elsewhere they do no harm.
 func (s *source) checkTranslatedText() error {
 	if i := slices.IndexFunc(s.notUTF8, func(d *directive) bool { return d.used }); i >= 0 {
-		return s.notUTF8[i].errorf("%.60s: %s", s.notUTF8[i].keyword(), notUTF8)
+		return s.notUTF8[i].errorf("%.60s: %s", s.notUTF8[i].keyword(), textfile.NotUTF8)
 	}
 	return nil
 }
@@ -179,6 +177,21 @@ func (s *source) wrongFormatError(lacks string) error {
 // isBlank reports whether r is white space, including the no-break and invisible characters of pasted text.
 func isBlank(r rune) bool { return unicode.IsSpace(r) || unicode.Is(unicode.Cf, r) }
 
+// endsWithBackslash reports whether a line ends with a backslash. In a comment that is not UTF-8, that byte does not count, because
+// it may be the second byte of a character in GBK or Shift-JIS.
+func endsWithBackslash(text string) bool {
+	_, comment, _ := strings.Cut(text, "#")
+	return strings.HasSuffix(text, `\`) && utf8.ValidString(comment)
+}
+
+// unclosedQuoteError blames the encoding if it can, because a character's second byte may have escaped the closing quote.
+func (l line) unclosedQuoteError() error {
+	if !utf8.ValidString(l.text) {
+		return l.errorf(textfile.NotUTF8)
+	}
+	return l.errorf("a quote is not closed")
+}
+
 // token is a word, or one character of punctuation.
 type token struct {
 	text        string
@@ -220,6 +233,9 @@ func tokenize(l line, punctuation, comments string) ([]token, error) {
 			flush()
 			return out, nil
 		case strings.ContainsRune(punctuation, r):
+			if r != ';' && !utf8.Valid(word) { // The brace may be the second byte of a character.
+				return nil, l.errorf(textfile.NotUTF8)
+			}
 			flush()
 			out = append(out, token{text: string(r), punctuation: true})
 		case unicode.Is(unicode.Cf, r): // invisible characters are dropped
@@ -231,7 +247,7 @@ func tokenize(l line, punctuation, comments string) ([]token, error) {
 		}
 	}
 	if quote != 0 {
-		return nil, l.errorf("a quote is not closed")
+		return nil, l.unclosedQuoteError()
 	}
 	flush()
 	return out, nil
