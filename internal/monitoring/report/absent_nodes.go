@@ -35,7 +35,7 @@ func (s *Snapshot) absentNodeAlarms() (alarms []control.Alarm) {
 		default:
 			continue
 		}
-		if s.Now.Sub(a.Since) >= absentAfter && !s.isDrained(n) {
+		if !a.Since.IsZero() && s.Now.Sub(a.Since) >= absentAfter && !s.isDrained(n) {
 			alarms = append(alarms, a)
 		}
 	}
