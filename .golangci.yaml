@@ -48,7 +48,8 @@ linters:
           allow: [rhid/internal/sys/async, rhid/internal/sys/beat, rhid/internal/sys/capture, rhid/internal/sys/conntrack, rhid/internal/sys/container,
             rhid/internal/sys/hostnet, rhid/internal/sys/ipaddr, rhid/internal/sys/ipvs, rhid/internal/sys/kerneltable, rhid/internal/sys/nlattr,
             rhid/internal/sys/owned, rhid/internal/sys/probemark, rhid/internal/sys/prose, rhid/internal/sys/rawsock, rhid/internal/sys/ruleset,
-            rhid/internal/sys/sockets, rhid/internal/sys/sysctl, rhid/internal/sys/textfile, rhid/internal/sys/times, rhid/internal/sys/vrf]
+            rhid/internal/sys/secret, rhid/internal/sys/sockets, rhid/internal/sys/sysctl, rhid/internal/sys/textfile, rhid/internal/sys/times,
+            rhid/internal/sys/vrf]
           deny:
             - {pkg: rhid/internal, desc: "checks is told its options; it never reads the configuration or the daemon"}
         checks-host:

@@ -8,6 +8,8 @@ import (
 	"os"
 	"runtime/debug"
 	"time"
+
+	"rhid/internal/sys/secret"
 )
 
 // Options are the type-specific settings of a check, as written in the configuration. Each type is a
@@ -68,6 +70,9 @@ type Common struct {
 	Invert          bool   // swap success and failure
 	MaintenanceFile string // the target is under maintenance while this file exists
 	Guard           Guard  // nil for none
+
+	// Redactor removes the check's secrets from its results, because a target or a script may repeat what it was given.
+	Redactor *secret.Redactor
 }
 
 // Guard runs a probe in place of its Prober, to add what it knows about the target from elsewhere.
@@ -159,6 +164,7 @@ func (c common) Inherit(from Holder) {
 }
 
 func (c common) applyCommonSettings(res Result) Result {
+	res.Detail = c.Redactor.Redact(res.Detail)
 	if c.Invert {
 		res = inverted(res)
 	}

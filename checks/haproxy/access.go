@@ -25,16 +25,16 @@ type accessOptions struct {
 	Socket string `yaml:"socket"`
 
 	// Without a `socket`, the check fetches this path from its target. It must give the statistics page as CSV.
-	Path string `yaml:"path" default:"/haproxy?stats;csv"`
+	Path string `yaml:"path" default:"/haproxy?stats;csv" secret:"path"`
 
 	// The check logs in to the statistics page as this user.
 	User string `yaml:"user"`
 
 	// The check logs in with this password. Prefer `password_file`, which keeps it out of the configuration.
-	Password string `yaml:"password" secret:"true"`
+	Password string `yaml:"password" secret:"password"`
 
 	// The check logs in with the first line of this file as its password.
-	PasswordFile string `yaml:"password_file"`
+	PasswordFile string `yaml:"password_file" secret:"file"`
 
 	// The check reads the statistics page over HTTPS, and trusts the authorities of the system. With a password and a target on
 	// another host, you must write `true` or `false`.

@@ -20,13 +20,13 @@ import (
 
 type execOptions struct {
 	// This is the program to run, followed by its arguments. With `shell`, give the whole script as the only item.
-	Command []string `yaml:"command" required:"true" secret:"true"`
+	Command []string `yaml:"command" required:"true" secret:"command"`
 
 	// The command is run by `sh -c`, so it may use pipes and variables.
 	Shell bool `yaml:"shell"`
 
 	// The command gets these environment variables, besides `PATH`, `LANG` and those that begin with `RHID_`.
-	Env map[string]string `yaml:"env" secret:"true"`
+	Env map[string]string `yaml:"env" secret:"text"`
 
 	// The command runs as this user. The default is the user of `rhid-exec.service`.
 	User string `yaml:"user"`

@@ -15,13 +15,13 @@ const (
 // databaseLogin holds the keys that the mysql and postgres checks share.
 type databaseLogin struct {
 	// The check logs in with this password. Prefer `password_file`, which keeps it out of the configuration.
-	Password string `yaml:"password" secret:"true"`
+	Password string `yaml:"password" secret:"password"`
 
 	// The check logs in with the first line of this file as its password.
-	PasswordFile string `yaml:"password_file"`
+	PasswordFile string `yaml:"password_file" secret:"file"`
 
 	// The check runs this SQL statement after the login, and fails if the statement does.
-	Query string `yaml:"query"`
+	Query string `yaml:"query" secret:"sql"`
 
 	// The first column of the query's first row must be exactly this text. Use it to tell a primary from a replica.
 	Expect string `yaml:"expect"`

@@ -20,10 +20,10 @@ type ftpOptions struct {
 	User string `yaml:"user" default:"anonymous"`
 
 	// The check logs in with this password. Prefer `password_file`, which keeps it out of the configuration.
-	Password string `yaml:"password" secret:"true"`
+	Password string `yaml:"password" secret:"password"`
 
 	// The check logs in with the first line of this file as its password.
-	PasswordFile string `yaml:"password_file"`
+	PasswordFile string `yaml:"password_file" secret:"file"`
 
 	// After the login, the check must be able to change to this directory.
 	Directory string `yaml:"directory"`

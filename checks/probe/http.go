@@ -26,16 +26,16 @@ type httpOptions struct {
 
 	// The check requests this path, which may include a query. Choose one that creates no session, because the check keeps no
 	// cookies.
-	Path string `yaml:"path" default:"/"`
+	Path string `yaml:"path" default:"/" secret:"path"`
 
 	// The request has this `Host` header, which selects a virtual host. The default is the target.
 	Host string `yaml:"host"`
 
 	// The request has these additional headers.
-	Headers map[string]string `yaml:"headers" secret:"true"`
+	Headers map[string]string `yaml:"headers" secret:"text"`
 
 	// The request carries this body, usually with `method: POST`. Give its `Content-Type` in `headers`.
-	Body string `yaml:"body" secret:"true"`
+	Body string `yaml:"body" secret:"text"`
 
 	// The response must have one of these status codes. Ranges are allowed, as in `[200-299, 301]`.
 	ExpectStatus []string `yaml:"expect_status" default:"200-299"`

@@ -14,6 +14,7 @@ import (
 	"github.com/moov-io/iso8583/prefix"
 
 	"rhid/checks"
+	"rhid/internal/sys/secret"
 )
 
 const (
@@ -65,7 +66,7 @@ type iso8583Options struct {
 
 	// The request has these further fields, given by their numbers. Write binary fields in hexadecimal, and `now` for the current
 	// time.
-	Fields map[string]string `yaml:"fields"`
+	Fields map[string]string `yaml:"fields" secret:"card"`
 
 	// State here the fields whose format differs from ISO 8583:1987, as in `{"63": "n..20"}`.
 	Formats map[string]string `yaml:"formats"`
@@ -106,7 +107,7 @@ func (o *iso8583Options) Problems() checks.Problems {
 		}
 	}
 	ps = slices.Concat(ps, o.dialectProblems(), o.fieldProblems())
-	if ps == nil {
+	if ps == nil && !slices.ContainsFunc(slices.Collect(maps.Values(o.Fields)), secret.IsPlaceholder) {
 		if _, err := o.pack(o.spec(), 1, time.Unix(0, 0)); err != nil {
 			ps.Add("fields", "cannot be written: %v", err)
 		}

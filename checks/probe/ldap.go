@@ -24,10 +24,10 @@ type ldapOptions struct {
 	BindDN string `yaml:"bind_dn"`
 
 	// The check logs in with this password. Prefer `password_file`, which keeps it out of the configuration.
-	Password string `yaml:"password" secret:"true"`
+	Password string `yaml:"password" secret:"password"`
 
 	// The check logs in with the first line of this file as its password.
-	PasswordFile string `yaml:"password_file"`
+	PasswordFile string `yaml:"password_file" secret:"file"`
 
 	// The check reads this entry, which must exist. With neither this key nor `bind_dn`, it reads the server's root entry (root
 	// DSE).

@@ -16,19 +16,19 @@ type radiusOptions struct {
 	Request string `yaml:"request" default:"access" enum:"access,status"`
 
 	// This is the secret that the node shares with the RADIUS server. Prefer `secret_file`, which keeps it out of the configuration.
-	Secret string `yaml:"secret" secret:"true"`
+	Secret string `yaml:"secret" secret:"password"`
 
 	// The first line of this file is the shared secret. The check needs either this key or `secret`.
-	SecretFile string `yaml:"secret_file"`
+	SecretFile string `yaml:"secret_file" secret:"file"`
 
 	// The Access-Request asks to authenticate this user.
 	User string `yaml:"user"`
 
 	// The check logs in with this password. Prefer `password_file`, which keeps it out of the configuration.
-	Password string `yaml:"password" secret:"true"`
+	Password string `yaml:"password" secret:"password"`
 
 	// The check logs in with the first line of this file as its password.
-	PasswordFile string `yaml:"password_file"`
+	PasswordFile string `yaml:"password_file" secret:"file"`
 
 	// The Access-Request carries the password by this method.
 	Auth string `yaml:"auth" default:"pap" enum:"pap,chap"`

@@ -1,10 +1,8 @@
 package probe
 
 import (
-	"fmt"
-
 	"rhid/checks"
-	"rhid/internal/sys/textfile"
+	"rhid/internal/sys/secret"
 )
 
 // EitherKey rejects setting two keys that replace each other, such as password and password_file.
@@ -21,13 +19,5 @@ func ReadSecret(inline, file string) (string, error) {
 	if file == "" {
 		return inline, nil
 	}
-	text, err := textfile.ReadSecretInUse(file)
-	if err != nil {
-		return "", err
-	}
-	line, _ := textfile.FirstLine(text)
-	if line == "" {
-		return "", fmt.Errorf("the first line of %s is empty", file)
-	}
-	return line, nil
+	return secret.FirstLine(file)
 }

@@ -44,7 +44,7 @@ func TestSecretsAreMarked(t *testing.T) {
 		for f := range rt.Fields() {
 			key := f.Tag.Get("yaml")
 			secret := key == "password" || key == "secret" || strings.HasSuffix(key, "_password")
-			if (secret || slices.Contains(sent, key)) != (f.Tag.Get("secret") == "true") {
+			if (secret || slices.Contains(sent, key)) && f.Tag.Get("secret") == "" {
 				t.Errorf("%s: key %s must have the tag secret, or another name", typ.Name, key)
 			}
 			if _, ok := rt.FieldByName(f.Name + "File"); secret && !ok {

@@ -11,15 +11,16 @@ import (
 	"golang.org/x/sys/unix"
 
 	"rhid/checks"
+	"rhid/internal/sys/secret"
 )
 
 // tcpOptions are the settings of a tcp check. Without any it only connects.
 type tcpOptions struct {
 	// The check sends this text once it has connected. Write a line end as `\r\n`, within double quotes.
-	Send string `yaml:"send" secret:"true"`
+	Send string `yaml:"send" secret:"text"`
 
 	// Use this in place of `send` for binary data. Write hexadecimal digits, with spaces if you like.
-	SendHex string `yaml:"send_hex" secret:"true"`
+	SendHex string `yaml:"send_hex" secret:"hex"`
 
 	// This text must come within the first 64 KiB of the answer. If nothing is expected, the check waits for no answer.
 	Expect string `yaml:"expect"`
@@ -39,7 +40,7 @@ const (
 func (o *tcpOptions) Problems() checks.Problems {
 	ps := EitherKey("send", o.Send, "send_hex", o.SendHex)
 	ps = append(ps, EitherKey("expect", o.Expect, "expect_hex", o.ExpectHex)...)
-	if _, err := unhex(o.SendHex); err != nil {
+	if _, err := unhex(o.SendHex); err != nil && secret.References(o.SendHex) == nil {
 		ps.Add("send_hex", "%v", err)
 	}
 	want, err := unhex(o.ExpectHex)

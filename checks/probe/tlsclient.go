@@ -22,7 +22,7 @@ type clientTLS struct {
 	CertFile string `yaml:"cert_file"`
 
 	// This PEM file holds the private key for `cert_file`.
-	KeyFile string `yaml:"key_file"`
+	KeyFile string `yaml:"key_file" secret:"file"`
 
 	// The check asks for this name (SNI), and the server's certificate must have it. The default is the target's host, so you
 	// usually need it when the target is an address.

@@ -14,10 +14,10 @@ const (
 
 type udpOptions struct {
 	// The check sends a datagram with this text. It needs either this key or `send_hex`.
-	Send string `yaml:"send" secret:"true"`
+	Send string `yaml:"send" secret:"text"`
 
 	// Use this in place of `send` for binary data. Write hexadecimal digits, with spaces if you like.
-	SendHex string `yaml:"send_hex" secret:"true"`
+	SendHex string `yaml:"send_hex" secret:"hex"`
 
 	// This text must come within the first 8 KiB of the reply. By default any reply passes.
 	Expect string `yaml:"expect"`

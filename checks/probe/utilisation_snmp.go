@@ -20,16 +20,16 @@ import (
 type snmpCredentials struct {
 	// The check reads its target by SNMPv2c, with the first line of this file as the community. Without any SNMP key, it reads this
 	// host's own counters, and must have no `address`.
-	CommunityFile string `yaml:"community_file"`
+	CommunityFile string `yaml:"community_file" secret:"file"`
 
 	// The check reads its target by SNMPv3 as this user, with AES-128. That also needs `auth_file` and `priv_file`.
 	User string `yaml:"user"`
 
 	// The first line of this file is the user's authentication password.
-	AuthFile string `yaml:"auth_file"`
+	AuthFile string `yaml:"auth_file" secret:"file"`
 
 	// The first line of this file is the user's privacy (encryption) password.
-	PrivFile string `yaml:"priv_file"`
+	PrivFile string `yaml:"priv_file" secret:"file"`
 
 	// The user is authenticated with SHA-1 instead of SHA-256, which older routers lack.
 	SHA1 bool `yaml:"sha1"`

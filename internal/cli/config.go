@@ -318,6 +318,11 @@ The configurations for FRR and BIRD are tested on the real programs. The others
 				cmd.PrintErrf("warning: the file does not state the OSPF link, so this output assumes %s; "+
 					"correct that with those flags, or state the link in kernel.ospf\n", strings.Join(assumed, " "))
 			}
+			if secrets {
+				if err := makePrivate(cmd.OutOrStdout()); err != nil {
+					return err
+				}
+			}
 			_, err = fmt.Fprint(cmd.OutOrStdout(), text)
 			return err
 		},

@@ -13,6 +13,7 @@ import (
 	"rhid/internal/daemon"
 	"rhid/internal/monitoring/audit/journal"
 	"rhid/internal/operate/doctor/bundle"
+	"rhid/internal/sys/secret"
 )
 
 // Limits of the journal records in a support bundle.
@@ -26,9 +27,9 @@ func (e *examination) writeBundle(cmd *cobra.Command, build Build, path string) 
 	if err != nil {
 		return usagef("--bundle: %v; name a new file in a directory that exists", err)
 	}
-	var secrets []string
+	var secrets *secret.Redactor
 	if e.cfg != nil {
-		secrets = config.Secrets(e.cfg, config.ReadFile)
+		secrets = config.Redactor(e.cfg, config.ReadFile)
 	}
 	archive := bundle.New(file, secrets)
 	ctx := cmd.Context()

@@ -110,11 +110,20 @@ func writeImport(cmd *cobra.Command, result importer.Result, dir string) error {
 		defer cmd.PrintErrf("rhid: the configuration needs editing before use:\n%v\n", errs)
 	}
 	p := newPage(cmd)
+	cfg, invalid := config.Parse(starter.ConfigName, result.WithoutTodos, nil)
+	if invalid != nil {
+		cfg = nil
+	}
 	if dir == "" {
+		if config.MayHoldSecret(cfg) {
+			if err := makePrivate(cmd.OutOrStdout()); err != nil {
+				return err
+			}
+		}
 		_, err = p.Write(result.Config)
 		p.Writer = cmd.ErrOrStderr()
 	} else {
-		err = writeImportedFiles(p, dir, result)
+		err = writeImportedFiles(p, dir, result, cfg)
 	}
 	if err == nil {
 		printImportAdvice(p, result)
@@ -122,11 +131,8 @@ func writeImport(cmd *cobra.Command, result importer.Result, dir string) error {
 	return err
 }
 
-func writeImportedFiles(p page, dir string, result importer.Result) error {
-	cfg, invalid := config.Parse(starter.ConfigName, result.WithoutTodos, nil)
-	if invalid != nil {
-		cfg = nil
-	}
+// writeImportedFiles writes the files of --dir. cfg is nil if the configuration is not valid yet.
+func writeImportedFiles(p page, dir string, result importer.Result, cfg *config.Config) error {
 	err := writeFiles(p, dir, func() ([]starter.File, error) {
 		files, err := result.Setup.FilesWith(string(result.Config), cfg)
 		return append(files, result.HAProxyAdditions...), err

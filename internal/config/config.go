@@ -104,7 +104,7 @@ type Cluster struct {
 
 	// This file holds the shared keys from `rhid keys generate`, the first of which encrypts the gossip. A cluster of several nodes
 	// needs it. Keep it in `/var/lib/rhid`, because the daemon rewrites it when you rotate the key.
-	KeyFile string `yaml:"key_file"`
+	KeyFile string `yaml:"key_file" secret:"file"`
 
 	// This lets several nodes run without [`cluster.key_file`](#clusterkey_file). Use it only in a lab, because anyone who reaches
 	// the gossip port can then withdraw every VIP.
@@ -197,7 +197,7 @@ type Report struct {
 
 	// Each request must carry the first line of this file as its bearer token, which needs at least 16 bytes. Protect it, because
 	// false reports can take a service down on this node.
-	TokenFile string `yaml:"token_file" required:"true"`
+	TokenFile string `yaml:"token_file" required:"true" secret:"file"`
 }
 
 // Endpoint is an HTTP listener.
@@ -219,7 +219,7 @@ type EndpointTLS struct {
 	CertFile string `yaml:"cert_file" required:"true"`
 
 	// This PEM file holds the private key of the server's certificate.
-	KeyFile string `yaml:"key_file" required:"true"`
+	KeyFile string `yaml:"key_file" required:"true" secret:"file"`
 }
 
 // Web is the HTTP listener for metrics and the status page.
@@ -240,7 +240,7 @@ type Web struct {
 // WebRole lists the credentials that grant a role.
 type WebRole struct {
 	// The first line of this file is the role's token, of at least 16 bytes. In a browser, enter it as the password.
-	TokenFile string `yaml:"token_file"`
+	TokenFile string `yaml:"token_file" secret:"file"`
 
 	// A client has the role if its certificate has one of these as its common name or as a DNS name. See
 	// [`web.client_ca_file`](#webclient_ca_file).
@@ -478,11 +478,11 @@ type Router struct {
 	TTLSecurity bool `yaml:"ttl_security"`
 
 	// The first line of this file is the session's TCP MD5 password (RFC 2385). Each reload reads it again.
-	PasswordFile string `yaml:"password_file"`
+	PasswordFile string `yaml:"password_file" secret:"file"`
 
 	// rhid takes the TCP MD5 password from the systemd credential of this name (`LoadCredential=`). Changing such a password needs a
 	// restart.
-	PasswordCred string `yaml:"password_credential"`
+	PasswordCred string `yaml:"password_credential" secret:"credential"`
 
 	// rhid opens the session from this local address, which the router must have as its neighbour. By default the kernel chooses it.
 	Source netip.Addr `yaml:"source"`

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"rhid/internal/config/strict"
+	"rhid/internal/sys/secret"
 	"rhid/internal/sys/textfile"
 )
 
@@ -24,11 +25,16 @@ var ErrUnreadable = errors.New("reading the configuration")
 // Load reads, completes and validates the configuration for the node that FindNode finds by a name, or else for the first
 // node. It also checks the password files. The error is of type Errors, or wraps ErrUnreadable.
 func Load(path, node string) (*Config, error) {
-	cfg, err := load(path, node, ReadFile, ReadFile)
-	if err == nil && cfg.Written.Secrets.Leaks != nil {
+	cfg, sources, err := loadSources(path, node, ReadFile)
+	if err != nil {
+		return nil, err
+	}
+	if cfg.Written.Secrets.Leaks != nil {
 		return nil, cfg.Written.Secrets.Leaks
 	}
-	return cfg, err
+	cfg.Written.Secrets.Exposed = ExposedSources(cfg, sources)
+	cfg.Written.Warnings = append(cfg.Written.Warnings, cfg.Written.Secrets.Exposed...)
+	return cfg, nil
 }
 
 // LoadAlone is like Load, but reads only the file and its includes.
@@ -83,11 +89,13 @@ func (defaults defaultSet) parseAsWritten(
 	v := newValidator(cfg, doc, readFile)
 	v.all()
 	v.sharedHostAddresses(&strict.Document{Root: written})
+	values := secret.Values(cfg)
+	refuseStrayReferences(doc, values)
 	if err := doc.Err(); err != nil {
-		return nil, err
+		return nil, withoutSecrets(cfg, err)
 	}
 	cfg.Written = writtenAs(root, written, doc.Root)
-	cfg.Written.Secrets = inspectSecrets(cfg, doc.Root, readFile)
+	cfg.Written.Secrets = inspectSecrets(cfg, values, doc.Root, readFile)
 	cfg.Written.Ambiguities = findAmbiguities(doc.Root)
 	cfg.Written.Warnings = slices.Concat(findWarnings(cfg, doc.Root), pastedTextWarnings(doc.Root), v.warnings, cfg.Written.Secrets.Warnings)
 	if cfg.Written.Varies {

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"rhid/internal/config/strict"
+	"rhid/internal/sys/secret"
 	"rhid/internal/sys/textfile"
 )
 
@@ -59,7 +60,7 @@ type Notify struct {
 // Webhook is an HTTP POST.
 type Webhook struct {
 	// rhid posts to this HTTP or HTTPS address. A status of 2xx counts as delivered.
-	URL string `yaml:"url" required:"true" secret:"true"`
+	URL string `yaml:"url" required:"true" secret:"url"`
 
 	// This selects the request body that the receiver expects. `json` is rhid's own format.
 	Format string `yaml:"format" default:"json" enum:"json,alertmanager,slack,dingtalk,wecom,feishu"`
@@ -69,17 +70,17 @@ type Webhook struct {
 	Template string `yaml:"template_file"`
 
 	// rhid sends the first line of this file as a bearer token.
-	TokenFile string `yaml:"token_file"`
+	TokenFile string `yaml:"token_file" secret:"file"`
 
 	// rhid signs messages to a DingTalk or Feishu bot with the first line of this file.
-	SecretFile string `yaml:"secret_file"`
+	SecretFile string `yaml:"secret_file" secret:"file"`
 }
 
 // Hook is a command.
 type Hook struct {
 	// This is the program to run, followed by its arguments. It learns what has happened from environment variables whose names
 	// begin with `RHID_`.
-	Command []string `yaml:"command" required:"true" secret:"true"`
+	Command []string `yaml:"command" required:"true" secret:"command"`
 
 	// Each node calls the command as keepalived calls a notify script, whenever it becomes `MASTER`, `BACKUP` or `FAULT` for a
 	// service. That lets you keep existing scripts.
@@ -101,7 +102,7 @@ type Syslog struct {
 	CertFile string `yaml:"cert_file"`
 
 	// This PEM file holds the private key for `cert_file`.
-	KeyFile string `yaml:"key_file"`
+	KeyFile string `yaml:"key_file" secret:"file"`
 }
 
 // TLSConfig loads the CAs and the client certificate.
@@ -127,16 +128,16 @@ type SNMP struct {
 	Server string `yaml:"server" required:"true"`
 
 	// The first line of this file is the SNMPv2c community.
-	CommunityFile string `yaml:"community_file"`
+	CommunityFile string `yaml:"community_file" secret:"file"`
 
 	// rhid sends as this SNMPv3 user, with SHA-256 for authentication and AES for encryption.
 	User string `yaml:"user"`
 
 	// The first line of this file is the user's authentication password, of at least 8 characters.
-	AuthFile string `yaml:"auth_file"`
+	AuthFile string `yaml:"auth_file" secret:"file"`
 
 	// The first line of this file is the user's privacy (encryption) password.
-	PrivFile string `yaml:"priv_file"`
+	PrivFile string `yaml:"priv_file" secret:"file"`
 
 	// SNMPv3 traps carry this engine ID, which is written in hexadecimal. The receiver must have the user under the same ID.
 	EngineID string `yaml:"engine_id" default:"80001f8804726869643030"`
@@ -228,10 +229,10 @@ func (v *validator) notify(p strict.Path, all []Notify) {
 }
 
 func (v *validator) webhook(p strict.Path, w *Webhook) {
-	u, err := url.Parse(w.URL)
-	masked := w.URL == hidden // the output of Show must load
+	u, err := url.Parse(secret.WithPlaceholders(w.URL))
+	isUnknown := w.URL == secret.Mask || strings.HasPrefix(w.URL, "${file:") // The output of Show must load too.
 	isHTTP := err == nil && u.Host != "" && strings.HasPrefix(u.Scheme, "http")
-	v.refuse(!masked && !isHTTP, p.With("url"), "must begin with http:// or https:// and a host")
+	v.refuse(!isUnknown && !isHTTP, p.With("url"), "must begin with http:// or https:// and a host")
 	readUsable(v, p.With("template_file"), func(readFile func(string) ([]byte, error)) (*template.Template, error) {
 		body, err := w.Body(readFile)
 		if body != nil { // Its fault fails a check of the file and a reload, but must not keep the services down.

@@ -20,7 +20,7 @@ type OSPF struct {
 	BFD *OSPFBFD `yaml:"bfd"`
 
 	// The first line of this file is the key with which the routing daemon and the routers authenticate their OSPF packets.
-	PasswordFile string `yaml:"password_file"`
+	PasswordFile string `yaml:"password_file" secret:"file"`
 
 	// OSPFv3 uses that key too. Turn this off if the hosts and the routers have
 	// [no kind of OSPFv3 authentication in common](../how-to/ospf.md#authentication).

@@ -3,7 +3,6 @@ package config
 import (
 	"bytes"
 	"encoding"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"reflect"
@@ -16,9 +15,8 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"rhid/internal/config/strict"
+	"rhid/internal/sys/secret"
 )
-
-const hidden = "********"
 
 // Show returns the configuration as YAML, with every default and with secrets masked. It returns an error unless
 // the text parses to an equal configuration, secrets aside, so that the output always matches what is in force.
@@ -69,8 +67,8 @@ func (w renderer) fields(v reflect.Value) *yaml.Node {
 			out.Content = append(out.Content, w.fields(fv.Elem().Elem()).Content...)
 		case !info.Inline && !w.omits(v, fv, info):
 			value := w.value(fv)
-			if info.Secret && w.masks {
-				hide(value, strings.HasSuffix(info.Name, "_hex"))
+			if info.Secret.IsInline() && w.masks {
+				hide(value, info.Secret)
 			}
 			out.Content = append(out.Content, &yaml.Node{Kind: yaml.ScalarNode, Value: info.Name}, value)
 		}
@@ -103,19 +101,16 @@ func isDefault(value reflect.Value, info strict.FieldInfo) bool {
 }
 
 // hide masks secrets with asterisks, in a form that still loads.
-func hide(n *yaml.Node, inHex bool) {
+func hide(n *yaml.Node, kind secret.Kind) {
 	switch n.Kind {
 	case yaml.MappingNode:
 		for i := 1; i < len(n.Content); i += 2 {
-			hide(n.Content[i], inHex)
+			hide(n.Content[i], kind)
 		}
 	case yaml.SequenceNode:
-		n.Content = []*yaml.Node{stringNode(hidden)}
+		n.Content = []*yaml.Node{stringNode(secret.Mask)}
 	default:
-		*n = *stringNode(hidden)
-		if inHex {
-			*n = *stringNode(hex.EncodeToString([]byte(hidden)))
-		}
+		*n = *quoted(secret.Value{Kind: kind, Text: n.Value}.Masked())
 	}
 }
 

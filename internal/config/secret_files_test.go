@@ -4,24 +4,39 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"reflect"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
 	"rhid/internal/config/strict"
+	"rhid/internal/sys/secret"
 )
 
-// A new key that names a file must be added to secretPath, or else to the list here.
-func TestEveryFileKeyIsClassified(t *testing.T) {
-	t.Setenv("CREDENTIALS_DIRECTORY", "/run/credentials")
-	public := []string{"ca_file", "client_ca_file", "cert_file", "template_file", "maintenance_file", "pid_file"}
+const harmlessKeysFile = "testdata/harmless-keys.txt"
+
+// A new key that takes free text must get the tag secret, or else be added to the list of harmless keys.
+func TestEveryTextKeyIsClassified(t *testing.T) {
+	list, err := os.ReadFile(harmlessKeysFile)
+	if err != nil {
+		t.Fatal(err)
+	}
+	harmless := strings.Split(string(list), "\n")
 	for _, field := range modelFields() {
-		namesFile := strings.HasSuffix(field.Name, "_file") || strings.HasSuffix(field.Name, "_credential")
-		if isSecret := secretPath(field.Name, "x") != ""; namesFile && isSecret == slices.Contains(public, field.Name) {
-			t.Errorf("%s must be either a secret in secretPath or public in this test", field.name)
+		typ := field.Type
+		for typ.Kind() == reflect.Pointer || typ.Kind() == reflect.Slice || typ.Kind() == reflect.Map {
+			typ = typ.Elem()
+		}
+		takesText := typ.Kind() == reflect.String && field.Enum == nil
+		if takesText && (field.Secret != "") == slices.Contains(harmless, field.name) {
+			t.Errorf("%s must either have the tag secret or be in %s", field.name, harmlessKeysFile)
 		}
 	}
+}
+
+func namesSecretFile(key string) bool {
+	return slices.ContainsFunc(modelFields(), func(f modelField) bool { return f.Name == key && f.Secret != "" && !f.Secret.IsInline() })
 }
 
 // referenceWithSecrets returns docs/reference.yaml, which has every key, with a new file of mode 0644 for each secret.
@@ -37,7 +52,7 @@ func referenceWithSecrets(t *testing.T, encode func(string) string) (text []byte
 	secrets = map[string]string{}
 	setting := regexp.MustCompile(`^([ -]*)(\w+): `)
 	for line := range strings.Lines(string(reference)) {
-		if match := setting.FindStringSubmatch(line); len(match) > 2 && secretPath(match[2], "x") != "" {
+		if match := setting.FindStringSubmatch(line); len(match) > 2 && strings.Contains(match[2], "_") && namesSecretFile(match[2]) {
 			name := fmt.Sprintf("%s.%d.txt", match[2], len(secrets))
 			path := filepath.Join(dir, name)
 			secrets[path] = fmt.Sprintf("hunter-%d-x", len(secrets))
@@ -58,12 +73,13 @@ func referenceWithSecrets(t *testing.T, encode func(string) string) (text []byte
 }
 
 func TestEveryKindOfSecretMustBePrivate(t *testing.T) {
-	text, secrets := referenceWithSecrets(t, func(secret string) string { return secret })
+	text, secrets := referenceWithSecrets(t, func(text string) string { return text })
 	doc, err := strict.Read("reference.yaml", text)
 	if err != nil {
 		t.Fatal(err)
 	}
-	leaks := inspectSecrets(parseValid(t, string(text)), doc.Root, ReadFile).Leaks
+	cfg := parseValid(t, string(text))
+	leaks := inspectSecrets(cfg, secret.Values(cfg), doc.Root, ReadFile).Leaks
 	for path := range secrets {
 		if !slices.ContainsFunc(leaks, func(e strict.Error) bool { return strings.Contains(e.Msg, "chmod 600 "+path) }) {
 			t.Errorf("%s is accepted with mode 0644", path)
@@ -82,9 +98,9 @@ func TestEveryKindOfSecretIsFoundInEachEncoding(t *testing.T) {
 		"GBK":      func(s string) string { return s + "\r\n# \xb1\xb1\xbe\xa9\r\n" },
 	} {
 		text, secrets := referenceWithSecrets(t, encode)
-		found := Secrets(parseValid(t, string(text)), ReadFile)
-		for path, secret := range secrets {
-			if !slices.Contains(found, secret) {
+		redactor := Redactor(parseValid(t, string(text)), ReadFile)
+		for path, content := range secrets {
+			if redactor.Redact(content) != secret.Mask {
 				t.Errorf("%s: a bundle would not mask the secret in %s", name, path)
 			}
 		}

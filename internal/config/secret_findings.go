@@ -2,10 +2,12 @@ package config
 
 import (
 	"errors"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
 	"rhid/internal/config/strict"
+	"rhid/internal/sys/secret"
 	"rhid/internal/sys/textfile"
 )
 
@@ -21,6 +23,10 @@ type SecretFindings struct {
 	// therefore runs its last good configuration and raises an alarm, instead of losing its services.
 	Leaks Errors
 
+	// Exposed lists the configuration's own files that have a secret, and that every user may read. Only Load finds them. Like
+	// Unusable, they do not fail a start: the file may have been in use before an upgrade, and a node that is down hides nothing.
+	Exposed Errors
+
 	// Warnings lists the files whose first line may not be the secret that was meant.
 	Warnings Errors
 }
@@ -28,12 +34,18 @@ type SecretFindings struct {
 // secretInspector visits every value of a document, so that it also covers the keys of future check types.
 type secretInspector struct {
 	readFile                  func(string) ([]byte, error) // nil if files are not being read
+	values                    map[string]secret.Value      // those of the secret keys, by "key=text"
 	seen                      map[string]bool              // paths; thousands of checks may share a file
 	unusable, leaks, warnings strict.Document
 }
 
-func inspectSecrets(cfg *Config, root *strict.Node, readFile func(string) ([]byte, error)) SecretFindings {
-	s := &secretInspector{readFile: readFile, seen: map[string]bool{}}
+func inspectSecrets(cfg *Config, values []secret.Value, root *strict.Node, readFile func(string) ([]byte, error)) SecretFindings {
+	s := &secretInspector{readFile: readFile, values: map[string]secret.Value{}, seen: map[string]bool{}}
+	for _, v := range values {
+		if v.Kind != "" {
+			s.values[v.Key+"="+v.Text] = v
+		}
+	}
 	s.unusable.Root = root
 	s.leaks.Root = root
 	s.warnings.Root = root
@@ -44,26 +56,52 @@ func inspectSecrets(cfg *Config, root *strict.Node, readFile func(string) ([]byt
 
 func (s *secretInspector) visit(n *strict.Node, p strict.Path) {
 	refuseImpliedClearText(&s.leaks, n, p)
+	for _, path := range secret.References(n.Text) {
+		s.file(n, p, path, true)
+	}
 	for i, item := range n.Items {
 		s.visit(item, append(p, i))
 	}
 	for _, f := range n.Fields {
 		at := append(p, f.Key) //nolint:gocritic // an error copies its path
-		switch f.Key {
-		case "env", "headers": // the user chooses the keys of these mappings
-			continue
-		case "password", "secret":
-			if textfile.IsVault([]byte(f.Value.Value())) {
-				s.unusable.ErrorAt(f.Value, at, "%v", textfile.ErrVault)
-			}
-		}
-		if path := secretPath(f.Key, f.Value.Value()); path != "" {
+		switch v := s.values[f.Key+"="+f.Value.Value()]; {
+		case v.Kind == secret.Password && textfile.IsVault([]byte(v.Text)):
+			s.unusable.ErrorAt(f.Value, at, "%v", textfile.ErrVault)
+		case !v.Kind.IsInline() && v.Files() != nil:
 			// Only a BFD key is one line; a PEM file and the gossip keys have several.
 			isBFDKey := len(p) > 0 && p[len(p)-1] == "bfd"
-			s.file(f.Value, at, path, f.Key != "key_file" || isBFDKey)
+			s.file(f.Value, at, v.Files()[0], f.Key != "key_file" || isBFDKey)
 		}
 		s.visit(f.Value, at)
 	}
+}
+
+// refuseStrayReferences refuses ${file:PATH} where it would be used as it is written: in a key that holds no secret, or without an
+// absolute path.
+func refuseStrayReferences(doc *strict.Document, values []secret.Value) {
+	for _, v := range values {
+		switch {
+		case v.Key == "" || !strings.Contains(v.Text, "${file:"):
+		case !v.Kind.IsInline():
+			errorAtText(doc, doc.Root, nil, v.Text, "holds no secret, so it cannot refer to a file; write the value itself")
+		case v.Kind != secret.Command && strings.Contains(secret.WithPlaceholders(v.Text), "${file:"): // A shell has ${file:-default}.
+			errorAtText(doc, doc.Root, nil, v.Text, "needs an absolute path without blanks, as in ${file:/etc/rhid/token}")
+		}
+	}
+}
+
+// errorAtText records an error at the first scalar with this text, and reports whether there is one.
+func errorAtText(doc *strict.Document, n *strict.Node, p strict.Path, text, message string) bool {
+	if n.Value() == text {
+		doc.ErrorAt(n, p, "%s", message)
+		return true
+	}
+	for i, item := range n.Items {
+		if errorAtText(doc, item, p.With(i), text, message) {
+			return true
+		}
+	}
+	return slices.ContainsFunc(n.Fields, func(f strict.Field) bool { return errorAtText(doc, f.Value, p.With(f.Key), text, message) })
 }
 
 // file inspects the file of a secret. It ignores a file that cannot be read, because this node may not need it.

@@ -9,7 +9,9 @@ type Source struct {
 }
 
 // LoadSources is like LoadAlone, and also returns the file and those that it includes, in that order.
-func LoadSources(path, node string) (*Config, []Source, error) {
+func LoadSources(path, node string) (*Config, []Source, error) { return loadSources(path, node, nil) }
+
+func loadSources(path, node string, readFile func(string) ([]byte, error)) (*Config, []Source, error) {
 	var sources []Source
 	read := func(name string) ([]byte, error) {
 		content, err := ReadFile(name)
@@ -18,7 +20,7 @@ func LoadSources(path, node string) (*Config, []Source, error) {
 		}
 		return content, err
 	}
-	cfg, err := load(path, node, read, nil)
+	cfg, err := load(path, node, read, readFile)
 	return cfg, sources, err
 }
 

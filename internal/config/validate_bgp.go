@@ -190,7 +190,7 @@ type BFD struct {
 	KeyID int `yaml:"key_id" default:"1" min:"0" max:"255"`
 
 	// The first line of this file is the authentication key, of at most 20 bytes.
-	KeyFile string `yaml:"key_file"`
+	KeyFile string `yaml:"key_file" secret:"file"`
 }
 
 // Detection returns the minimum BFD detection time.

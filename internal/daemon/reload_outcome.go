@@ -54,7 +54,7 @@ func (x *reloader) finishReload(r *preparedReload, err error) {
 // warnOfSecrets logs what is wrong with the files of secrets, and returns the same lines.
 func (x *reloader) warnOfSecrets(cfg *config.Config) (lines []string) {
 	secrets := cfg.Written.Secrets
-	for _, finding := range slices.Concat(secrets.Unusable, secrets.Warnings) {
+	for _, finding := range slices.Concat(secrets.Unusable, secrets.Exposed, secrets.Warnings) {
 		x.log.Warn("a secret needs attention", "detail", finding.Error())
 		lines = append(lines, finding.Error())
 	}

@@ -12,6 +12,7 @@ import (
 	"rhid/checks"
 	"rhid/checks/host"
 	"rhid/internal/config"
+	"rhid/internal/sys/secret"
 )
 
 // recipe has what is needed to create the spec of a check, so that further instances can be created later.
@@ -22,6 +23,8 @@ type recipe struct {
 	service string
 	vrf     string
 	id      string // ID of the resulting spec
+
+	isDryRun bool // The prober never runs, and this host may lack its secrets.
 
 	fingerprint string             // of check
 	clients     checks.ClientPorts // nil unless a service uses the check to judge its proxy
@@ -101,7 +104,12 @@ func (r *recipe) make(allowMissingFiles bool) (checks.Spec, error) {
 		common.Guard = host.Backlog{ConnectionLimit: c.ConnectionLimit, ConnectsOnly: c.ConnectsOnly()}.NewGuard()
 	}
 	typ, _ := config.TypeOf(c.Type)
-	prober := func() (checks.Prober, error) { return typ.NewProber(c.Options, t, common) }
+	prober := func() (checks.Prober, error) {
+		if r.isDryRun {
+			return typ.NewProber(c.Options, t, common)
+		}
+		return newProberWithSecrets(typ, c.Options, t, common)
+	}
 	p, err := prober()
 	if err != nil && allowMissingFiles {
 		p = checks.Later(prober)
@@ -115,6 +123,17 @@ func (r *recipe) make(allowMissingFiles bool) (checks.Spec, error) {
 		ID: r.specID(), Name: r.name, Type: c.Type, Target: r.target, Key: hex.EncodeToString(sum[:8]), Prober: p, Passive: typ.Passive,
 		Timing: c.Timing, Rules: c.Rules(),
 	}, nil
+}
+
+// newProberWithSecrets reads the files that the options refer to, and creates a prober whose results quote no secret.
+func newProberWithSecrets(typ checks.Type, written checks.Options, t checks.Target, common checks.Common) (checks.Prober, error) {
+	options, err := secret.Resolve(written)
+	if err != nil {
+		return nil, err
+	}
+	common.Redactor = secret.NewRedactor(secret.Values([]checks.Options{written, options}), config.ReadFile)
+	p, err := typ.NewProber(options, t, common)
+	return p, common.Redactor.Error(err)
 }
 
 // isCalled reports whether a name selects the check. The name link:NAME selects each check of that link's composition.

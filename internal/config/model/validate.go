@@ -17,7 +17,7 @@ import (
 // The daemon does not call Validate when it starts, because a fault of one check or of another node must not keep a
 // node down.
 func Validate(path string, cfg *config.Config) error {
-	if refused := slices.Concat(cfg.Written.Secrets.Unusable, cfg.Written.Secrets.Leaks); len(refused) > 0 {
+	if refused := slices.Concat(cfg.Written.Secrets.Unusable, cfg.Written.Secrets.Leaks, cfg.Written.Secrets.Exposed); len(refused) > 0 {
 		return refused
 	}
 	if ambiguities := cfg.Written.Ambiguities; ambiguities != nil {
@@ -59,6 +59,7 @@ func (d *dryRun) spec(r *recipe, key trial) (checks.Spec, error) {
 	err, tried := d.tried[key]
 	if !tried {
 		portable := *r
+		portable.isDryRun = true
 		portable.check = new(*r.check)
 		portable.check.Options = r.check.PortableOptions()
 		_, err = portable.make(false)

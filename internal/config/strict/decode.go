@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"rhid/internal/sys/secret"
 )
 
 // Decoder decodes the subtree at one path of a document, and records errors there.
@@ -233,7 +235,7 @@ type FieldInfo struct {
 	Type     reflect.Type
 	Inline   bool // an interface whose keys are in the same mapping
 	Required bool
-	Secret   bool   // not to be printed
+	Secret   secret.Kind
 	ASN      bool   // an AS number, which may be in asdot notation
 	Since    string // the coming version, for a key that the last release does not know
 	Default  string
@@ -270,7 +272,7 @@ func Fields(t reflect.Type) []FieldInfo {
 			Required: f.Tag.Get("required") == "true",
 			Since:    f.Tag.Get("since"),
 			Former:   f.Tag.Get("former"),
-			Secret:   f.Tag.Get("secret") == "true",
+			Secret:   secret.Kind(f.Tag.Get("secret")),
 			Min:      f.Tag.Get("min"), Max: f.Tag.Get("max"),
 		}
 		info.Default, info.HasDef = f.Tag.Lookup("default")

@@ -216,6 +216,25 @@ func (d disk) put(f file) error {
 	return nil
 }
 
+// hideFromOthers leaves a file readable only by its owner and by the daemon's group.
+func (d disk) hideFromOthers(path string) error {
+	root, name, err := d.open(path)
+	if err != nil {
+		return err
+	}
+	defer root.Close()
+	if owner := daemonOwner(); owner != nil && os.Geteuid() == 0 {
+		err = root.Chown(name, -1, owner.GID)
+	}
+	if err == nil {
+		err = root.Chmod(name, 0o640)
+	}
+	if err != nil {
+		return fmt.Errorf("making %s private, because it has a secret: %w", path, err)
+	}
+	return nil
+}
+
 // makePrivateDir creates a directory for the agent's own state, and refuses one that another user could change.
 func makePrivateDir(path string) error {
 	if err := os.MkdirAll(path, 0o700); err != nil {

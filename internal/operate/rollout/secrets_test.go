@@ -75,3 +75,22 @@ func TestDryRunRefusesAnExposedSecret(t *testing.T) {
 	_, err := r.Prepare()
 	wantError(t, err, "chmod 600 "+token)
 }
+
+// The daemon refuses a configuration with a secret that every user may read, and a replaced file keeps its mode.
+func TestRolloutOfASecretMakesTheConfigurationPrivate(t *testing.T) {
+	p := startPair(t)
+	for _, h := range p.hosts() {
+		must(t, os.Chmod(h.file(), 0o644))
+	}
+	file := p.fetch(p.a, 0)
+	write(t, file, readText(t, file)+`notify: [{name: n, webhook: {url: "http://127.0.0.1:9/?token=hunter2"}}]`+"\n")
+	must(t, p.rollOut(Rollout{File: file}))
+	p.wantEverywhere("rhid.yaml", "hunter2")
+	for _, h := range p.hosts() {
+		info, err := os.Stat(h.file())
+		must(t, err)
+		if mode := info.Mode().Perm(); mode != 0o640 {
+			t.Errorf("the file of %s has mode %#o", h.name, mode)
+		}
+	}
+}

@@ -93,6 +93,11 @@ func (s *step) install() error {
 	case cfg.Written.Digest != s.Digest:
 		return fmt.Errorf("%s gives another configuration there; look for further files that its includes match", path)
 	}
+	for _, exposed := range cfg.Written.Secrets.Exposed { // A replaced file has kept its mode, which the daemon would refuse.
+		if err := s.files.disk.hideFromOthers(exposed.File); err != nil {
+			return err
+		}
+	}
 	s.agent.sockets = append(s.agent.sockets, cfg.Control.Socket)
 	return s.agent.Preflight(cfg, s.Node)
 }

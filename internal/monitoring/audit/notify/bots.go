@@ -97,11 +97,11 @@ func checkBotReply(w *config.Webhook, reply []byte) error {
 	}
 	if parseErr != nil || code == nil {
 		if isBot {
-			return fmt.Errorf("not a %s reply, check url: %.200q", w.Format, reply)
+			return fmt.Errorf("not a %s reply, check url: %q", w.Format, excerpt(reply))
 		}
 		return nil
 	}
-	err := fmt.Errorf("error %d: %.200s", *code, reply)
+	err := fmt.Errorf("error %d: %s", *code, excerpt(reply))
 	switch *code {
 	case 0, http.StatusOK: // in-house gateways often echo the HTTP status
 		return nil

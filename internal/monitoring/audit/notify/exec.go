@@ -9,6 +9,7 @@ import (
 
 	"rhid/checks"
 	"rhid/checks/host"
+	"rhid/internal/sys/secret"
 )
 
 // maxVariableBytes keeps the environment far below the kernel's limit.
@@ -28,7 +29,22 @@ func (n *Notifier) runCommands(ctx context.Context, m Message) (int, error) {
 func (n *Notifier) runCommand(ctx context.Context, a *Alert, args ...string) error {
 	ctx, cancel := context.WithTimeout(ctx, n.conf.Timeout)
 	defer cancel()
-	return n.explainResult(host.Run(ctx, slices.Concat(n.conf.Exec.Command, args), n.environment(a)))
+	_, err := n.runHook(ctx, host.Run, args, n.environment(a))
+	return err
+}
+
+// runHook runs the command with its secrets and further arguments. It returns the result for the log, and the error of runCommand.
+// Neither has a secret that the command has printed.
+func (n *Notifier) runHook(ctx context.Context, run func(context.Context, []string, []string) checks.Result, args, env []string) (
+	string, error,
+) {
+	hook, err := secret.Resolve(n.conf.Exec)
+	if err != nil {
+		return "not run", err
+	}
+	result := run(ctx, slices.Concat(hook.Command, args), env)
+	redactor := redactorOf(n.conf.Exec, hook)
+	return redactor.Redact(result.Detail), redactor.Error(n.explainResult(result))
 }
 
 func (n *Notifier) environment(a *Alert) []string {

@@ -65,8 +65,7 @@ func (n *Notifier) tryRole(ctx context.Context, service, role string) error {
 	if !n.matchesFilters(&a) {
 		return nil
 	}
-	argv := slices.Concat(n.conf.Exec.Command, []string{"INSTANCE", service, role, "100"})
-	result := host.Try(ctx, argv, append(n.environment(&a), "RHID_SHADOW=1"))
-	n.Log.Info("tried a notify script", "receiver", n.conf.Name, "service", service, "role", role, "result", result.Detail)
-	return n.explainResult(result)
+	result, err := n.runHook(ctx, host.Try, []string{"INSTANCE", service, role, "100"}, append(n.environment(&a), "RHID_SHADOW=1"))
+	n.Log.Info("tried a notify script", "receiver", n.conf.Name, "service", service, "role", role, "result", result)
+	return err
 }

@@ -12,16 +12,31 @@ import (
 	"strings"
 	"time"
 
+	"rhid/checks"
 	"rhid/internal/config"
+	"rhid/internal/sys/secret"
 )
 
 const (
-	maxReplyBytes = 64 << 10
-	maxRedirects  = 10
-	maxRetryAfter = time.Hour
+	maxReplyBytes  = 64 << 10
+	maxQuotedBytes = 200
+	maxRedirects   = 10
+	maxRetryAfter  = time.Hour
 )
 
-func postWebhook(ctx context.Context, w *config.Webhook, m Message) error {
+// postWebhook delivers a message. Its error has no secret, even if the receiver's reply quotes the request.
+func postWebhook(ctx context.Context, written *config.Webhook, m Message) error {
+	w, err := secret.Resolve(written)
+	if err != nil {
+		return err
+	}
+	if err := post(ctx, w, m); err != nil {
+		return redactorOf(written, w).Error(err)
+	}
+	return nil
+}
+
+func post(ctx context.Context, w *config.Webhook, m Message) error {
 	request, err := buildRequest(ctx, w, m)
 	if err != nil {
 		return withoutURL(err)
@@ -85,7 +100,7 @@ func checkResponse(w *config.Webhook, response *http.Response) error {
 	if response.StatusCode/100 == 2 {
 		return checkBotReply(w, reply)
 	}
-	err := fmt.Errorf("%.200q", reply)
+	err := fmt.Errorf("%q", excerpt(reply))
 	if wait := parseRetryAfter(response.Header.Get("Retry-After"), time.Now()); wait > 0 {
 		return throttledError{err, wait}
 	}
@@ -99,6 +114,12 @@ func checkResponse(w *config.Webhook, response *http.Response) error {
 	default:
 		return err
 	}
+}
+
+// excerpt returns the start of a reply. It marks the cut, by which a Redactor finds a secret that was cut in two. It also masks the
+// query of a quoted URL, which may have a signature that only this request had.
+func excerpt(reply []byte) string {
+	return secret.RedactUnknown(checks.Cut(string(reply), maxQuotedBytes))
 }
 
 // parseRetryAfter accepts seconds or a date (RFC 9110, 10.2.3), and returns zero for anything else.

@@ -7,24 +7,18 @@ import (
 	"cmp"
 	"compress/gzip"
 	"context"
-	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"net/url"
 	"os/exec"
-	"regexp"
-	"slices"
 	"strings"
 	"time"
+
+	"rhid/internal/sys/secret"
 )
 
 const (
-	mask = "********"
-	// shortestSecret keeps a value such as "1" from masking half the archive. The configuration is masked by key as well.
-	shortestSecret = 4
-
 	commandTimeout = 10 * time.Second
 	maxOutput      = 8 << 20
 )
@@ -33,37 +27,18 @@ const (
 type Archive struct {
 	zip     *gzip.Writer
 	tar     *tar.Writer
-	secrets *strings.Replacer
+	secrets *secret.Redactor
 	err     error
 }
 
-// New starts an archive from which the secrets are removed, as they are and in their usual encodings.
-func New(w io.Writer, secrets []string) *Archive {
-	var forms []string
-	for _, secret := range secrets {
-		if len(secret) >= shortestSecret {
-			quoted := fmt.Sprintf("%q", secret)
-			asUTF8 := string([]rune(secret)) // JSON and the journal replace each invalid byte, as those of a password in GBK
-			forms = append(forms, secret, asUTF8, quoted[1:len(quoted)-1], url.QueryEscape(secret),
-				base64.RawStdEncoding.EncodeToString([]byte(secret)))
-		}
-	}
-	slices.SortFunc(forms, func(a, b string) int { return cmp.Or(len(b)-len(a), strings.Compare(a, b)) })
-	var pairs []string
-	for _, form := range slices.Compact(forms) {
-		pairs = append(pairs, form, mask)
-	}
+// New starts an archive from which the secrets are removed.
+func New(w io.Writer, secrets *secret.Redactor) *Archive {
 	zip := gzip.NewWriter(w)
-	return &Archive{zip: zip, tar: tar.NewWriter(zip), secrets: strings.NewReplacer(pairs...)}
+	return &Archive{zip: zip, tar: tar.NewWriter(zip), secrets: secrets}
 }
 
-// credentialsInURL matches the user information and the query of a URL. Masking them also removes the secrets of
-// an earlier configuration, which the journal may quote.
-var credentialsInURL = regexp.MustCompile(`(://)[^/\s@]+(@)|(://[^\s?"]*\?)[^\s"]+()`)
-
-func (a *Archive) clean(text string) string {
-	return credentialsInURL.ReplaceAllString(a.secrets.Replace(text), "$1$3"+mask+"$2$4")
-}
+// clean also masks what looks secret, because the log and the journal may have records that an earlier release wrote.
+func (a *Archive) clean(text string) string { return secret.RedactUnknown(a.secrets.Redact(text)) }
 
 // AddText adds a text file.
 func (a *Archive) AddText(name, text string) { a.add(name, []byte(a.clean(text))) }

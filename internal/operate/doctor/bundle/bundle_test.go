@@ -4,12 +4,14 @@ import (
 	"encoding/json"
 	"io"
 	"testing"
+
+	"rhid/internal/sys/secret"
 )
 
 // The daemon's status is JSON, which cannot carry the bytes of a password in GBK.
 func TestSecretInGBKIsMaskedAfterJSON(t *testing.T) {
-	const secret = "abc\xb1\xb1def"
-	encoded, err := json.Marshal("bad password " + secret)
+	const password = "abc\xb1\xb1def"
+	encoded, err := json.Marshal("bad password " + password)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -17,7 +19,8 @@ func TestSecretInGBKIsMaskedAfterJSON(t *testing.T) {
 	if err := json.Unmarshal(encoded, &detail); err != nil {
 		t.Fatal(err)
 	}
-	if got := New(io.Discard, []string{secret}).clean(detail); got != "bad password "+mask {
+	redactor := secret.NewRedactor([]secret.Value{{Kind: secret.Password, Text: password}}, nil)
+	if got := New(io.Discard, redactor).clean(detail); got != "bad password "+secret.Mask {
 		t.Errorf("got %q", got)
 	}
 }

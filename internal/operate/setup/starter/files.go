@@ -116,7 +116,7 @@ func (s *Setup) FilesWith(text string, cfg *config.Config) ([]File, error) {
 	const passwordLength = 24 // 120 bits; Cisco takes 25 characters, and wants a letter first
 	password := "R" + rand.Text()[:passwordLength]
 	files := []File{
-		{Name: ConfigName, Purpose: "the configuration of all nodes", Content: text},
+		{Name: ConfigName, Purpose: "the configuration of all nodes", Content: text, Secret: config.MayHoldSecret(cfg)},
 		{
 			Name: filepath.Base(KeyFile), Purpose: "encrypts their gossip; keep it secret", Secret: true,
 			Content: base64.StdEncoding.EncodeToString(cluster.GenerateKey()) + "\n",

@@ -51,7 +51,7 @@ func TestBundleHasNoSecret(t *testing.T) {
 	n.StartRhid(configFile, "--node", "lb1")
 	p.WaitFor("results that quote secrets", patience, func() bool {
 		out, _ := n.Run("rhid", "events", "-o", "json")
-		quoted := strings.Contains(out, "SECRET-environment") && strings.Contains(out, "SECRET-in-the-file-bearer")
+		quoted := strings.Contains(out, "(warning): ********") && strings.Contains(out, "SECRET-in-the-file-bearer")
 		return quoted && slices.ContainsFunc(p.MustStatus(n).Alarms, func(a control.Alarm) bool {
 			return a.Code == control.AlarmNotify
 		})
