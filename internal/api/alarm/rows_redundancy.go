@@ -107,15 +107,15 @@ func redundancyRows() []Row {
 			Follows: nil,
 			Grade:   GradeProblem, Command: readRunbook,
 			English: Text{
-				Title: "A site reaches no other site's addresses",
-				Meaning: "All address probes of the site are lost. Either it has lost its own way out, or the other site is cut off. " +
-					"rhid cannot tell which, so it changes no answer.",
+				Title: "A site cannot test another site's addresses",
+				Meaning: "The site's address probes are lost, and nothing shows that its own edge lets them out. " +
+					"The fault may be in either site, so rhid changes no answer.",
 				Advice: "Connect to each site's address from outside, and drain a site that does not answer. If all answer, " +
 					"repair the way out of the site that the alarm names.",
 			},
 			Chinese: Text{
-				Title:   "站点无法到达其他站点的任何地址",
-				Meaning: "该站点的地址探测全部丢失。可能是它自己的出口中断，也可能是另一站点与外界隔离。rhid 无法区分，因此不改变任何应答。",
+				Title:   "站点无法测试其他站点的地址",
+				Meaning: "该站点的地址探测丢失，且没有证据表明它自己的出口放行这些探测。故障可能在任一站点，因此 rhid 不改变任何应答。",
 				Advice:  "从外部连接每个站点的地址，并排空没有应答的站点。若都有应答，请修复告警所指站点的出口。",
 			},
 			Links: []string{"how-to/dns.md#the-addresses-are-tested"},

@@ -295,7 +295,7 @@ const (
 
 	AlarmDNSFamilyDown    = "dns-family-down"    // a name's only A or AAAA answers are drained or down
 	AlarmDNSAddressDown   = "dns-address-down"   // the address of an answer has stopped answering the other sites' probes
-	AlarmDNSNoWayOut      = "dns-no-way-out"     // all of a site's address probes are lost, so it accuses no address
+	AlarmDNSNoWayOut      = "dns-no-way-out"     // a site's address probes are lost, and the fault may be its own
 	AlarmDNSClientsDiffer = "dns-clients-differ" // live nodes have different client data
 
 	AlarmGroupSplit = "group-split" // no site can serve all members of a colocated group

@@ -23,8 +23,7 @@ type AddressMemory map[netip.AddrPort]cluster.AddressState
 type addressWatch struct {
 	targets   []*address
 	byAddress map[netip.AddrPort]*address
-	own       []config.AddressTarget // what the other sites test in this site
-	inUse     map[netip.Addr]bool    // the addresses that the current table has no other reason to avoid
+	inUse     map[netip.Addr]bool // the addresses that the current table has no other reason to avoid
 
 	appliedFailback uint64
 	published       map[netip.AddrPort]cluster.AddressState // never modified
@@ -57,12 +56,6 @@ func (w *addressWatch) configure(cfg *config.Config, site string) {
 	}
 	for to, a := range old {
 		w.isMemoryChanged = w.isMemoryChanged || (a.remembered != "" && w.byAddress[to] != a)
-	}
-	w.own = nil
-	for _, target := range cfg.AddressTargets("") {
-		if target.Site == site && !target.IsControl {
-			w.own = append(w.own, target)
-		}
 	}
 }
 
@@ -165,9 +158,6 @@ func (s *Steering) judgeAddress(a *address, endsHoldDown bool) cluster.AddressSt
 	case a.Service != "":
 		return s.judgeByServiceProbes(a)
 	case a.IsControl:
-		if a.result.State == addressprobe.Answered {
-			w.remember(a, cluster.AddressUp)
-		}
 		return ""
 	case a.result.State == addressprobe.Answered:
 		w.remember(a, s.judgeAnswer(a, endsHoldDown))
@@ -267,18 +257,36 @@ func (s *Steering) hearsSite(site string) bool {
 	return false
 }
 
-// hasWayOut reports whether this node may assume that its own way to a lost target works. It may if something else out there answers.
-// It may not if a control or a third site used to answer, and is silent too. If there has never been anything to compare with, it may
-// unless the other sites have lost this site's addresses as well, which is what a dead uplink looks like from both ends.
+// hasWayOut reports whether this node has evidence that its own site lets its probes of a lost target out. Nothing that the other
+// sites report can show that, because an edge filters each direction separately.
 func (s *Steering) hasWayOut(a *address) bool {
-	switch a.result.Way {
-	case addressprobe.AddressAnswers, addressprobe.OthersAnswer:
-		return true
-	case addressprobe.CannotSend:
-		return false
-	default:
-		return !s.addresses.hasComparison(a) && !s.isOwnSiteLost(a.To.Addr().Is4())
+	if a.result.Way == addressprobe.OnlyEchoAnswers {
+		// A family may have no other TCP port to compare with. The evidence on the same port in the other family then counts.
+		return slices.ContainsFunc(s.addresses.targets, func(twin *address) bool {
+			return twin.Site == a.Site && twin.To.Port() == a.To.Port() && s.passesTCP(twin)
+		})
 	}
+	return s.passesTCP(a)
+}
+
+// passesTCP reports whether a target is lost while another TCP port of its family answers. That is not enough if the target's port has
+// stopped answering in a third site too, and answers nowhere, because this site's edge may then block that one port.
+func (s *Steering) passesTCP(a *address) bool {
+	if a.result.Way != addressprobe.AddressAnswers && a.result.Way != addressprobe.OthersAnswer {
+		return false
+	}
+	isLostElsewhere := false
+	for _, other := range s.addresses.targets {
+		if other.To.Port() != a.To.Port() || other.To.Addr().Is4() != a.To.Addr().Is4() {
+			continue
+		}
+		if other.result.State == addressprobe.Answered {
+			return true
+		}
+		shouldAnswer := other.remembered == cluster.AddressUp && s.addresses.inUse[other.To.Addr()] && s.hearsSite(other.Site)
+		isLostElsewhere = isLostElsewhere || (other.Site != a.Site && shouldAnswer)
+	}
+	return !isLostElsewhere
 }
 
 // reaches reports whether this node's probes connect to a port of a site's DNS answers.
@@ -286,29 +294,4 @@ func (w *addressWatch) reaches(site string) bool {
 	return slices.ContainsFunc(w.targets, func(a *address) bool {
 		return a.Site == site && !a.IsControl && a.result.State == addressprobe.Answered
 	})
-}
-
-func (w *addressWatch) hasComparison(a *address) bool {
-	for _, other := range w.targets {
-		isIndependent := other.IsControl || other.Site != a.Site
-		if isIndependent && other.remembered == cluster.AddressUp && other.To.Addr().Is4() == a.To.Addr().Is4() {
-			return true
-		}
-	}
-	return false
-}
-
-// isOwnSiteLost reports whether some address of this site has stopped answering the other sites, and none of the same family answers.
-func (s *Steering) isOwnSiteLost(isIPv4 bool) (isLost bool) {
-	for _, target := range s.addresses.own {
-		if target.To.Addr().Is4() != isIPv4 {
-			continue
-		}
-		test := s.reports.TestPort(s.node.Config(), target.Site, target.To)
-		if test.Answers() {
-			return false
-		}
-		isLost = isLost || test.Finding != policy.NeverAnswered
-	}
-	return isLost
 }

@@ -49,12 +49,17 @@ func TestWhenANodeAccusesAnAddress(t *testing.T) {
 		want   cluster.AddressState
 	}{
 		"only the port is lost":      {nothing, addressprobe.AddressAnswers, cluster.AddressDown},
-		"nothing to compare with":    {nothing, addressprobe.NothingAnswers, cluster.AddressDown},
+		"nothing to compare with":    {nothing, addressprobe.NothingAnswers, cluster.AddressNoWayOut},
+		"only pings pass":            {nothing, addressprobe.OnlyEchoAnswers, cluster.AddressNoWayOut},
+		"a name server answers":      {nothing, addressprobe.OthersAnswer, cluster.AddressDown},
 		"this host has no route":     {nothing, addressprobe.CannotSend, cluster.AddressNoWayOut},
 		"an own link is down":        {linkDown, addressprobe.OthersAnswer, cluster.AddressSilent},
 		"but the address is reached": {linkDown, addressprobe.AddressAnswers, cluster.AddressDown},
 		"a control is lost too": {
 			func(p *probing) { p.observe(peerEcho, addressprobe.Answered, 0) }, addressprobe.NothingAnswers, cluster.AddressNoWayOut,
+		},
+		"only the way in is known to work": {
+			func(p *probing) { p.peerReports(cluster.AddressUp) }, addressprobe.NothingAnswers, cluster.AddressNoWayOut,
 		},
 		"the loss is mutual": {
 			func(p *probing) { p.peerReports(cluster.AddressSilent) }, addressprobe.NothingAnswers, cluster.AddressNoWayOut,

@@ -49,7 +49,13 @@ dns:
 // newSteering returns that of a settled node of twoSites on which all services are ready.
 func newSteering(t *testing.T) *Steering {
 	t.Helper()
-	cfg, err := config.Parse("rhid.yaml", []byte(twoSites), nil)
+	return newSteeringOf(t, twoSites)
+}
+
+// newSteeringOf is like newSteering, for another configuration whose first node is self.
+func newSteeringOf(t *testing.T, text string) *Steering {
+	t.Helper()
+	cfg, err := config.Parse("rhid.yaml", []byte(text), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -60,7 +66,9 @@ func newSteering(t *testing.T) *Steering {
 	node := &view.Node{Clock: timing.At(time.Unix(1e9, 0)), Model: m}
 	node.Cluster.Certainty = cluster.Settled
 	node.Published.Services = map[string]cluster.ServiceState{}
-	node.Cluster.Nodes = []cluster.NodeView{{Name: "peer", Site: "b", Liveness: cluster.Alive}}
+	for _, peer := range cfg.Nodes[1:] {
+		node.Cluster.Nodes = append(node.Cluster.Nodes, cluster.NodeView{Name: peer.Name, Site: peer.Site, Liveness: cluster.Alive})
+	}
 	for _, each := range m.Services {
 		node.Published.Services[each.Name] = cluster.ServiceState{Fitness: services.Ready}
 	}

@@ -2,6 +2,7 @@ package report
 
 import (
 	"cmp"
+	"fmt"
 	"net/netip"
 	"slices"
 	"strings"
@@ -76,7 +77,8 @@ func (d *DNS) addressAlarms() (alarms []control.Alarm) {
 		alarms = append(alarms, control.Alarm{Code: control.AlarmDNSAddressDown, What: test.Address.String(), Detail: detail})
 	}
 	for site, test := range blind {
-		detail := "nothing in site " + test.Site + " answers its address probes, and it cannot tell whose fault that is; no answer changes"
+		detail := fmt.Sprintf("port %d of %s in site %s does not answer its address probes, and it cannot tell whose fault that is; "+
+			"no answer changes", test.Port, test.Address, test.Site)
 		alarms = append(alarms, control.Alarm{Code: control.AlarmDNSNoWayOut, What: site, Detail: detail})
 	}
 	slices.SortFunc(alarms, func(a, b control.Alarm) int { return cmp.Or(cmp.Compare(a.Code, b.Code), cmp.Compare(a.What, b.What)) })

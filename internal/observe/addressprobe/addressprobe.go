@@ -36,10 +36,11 @@ type Way uint8
 
 // The values of Result.Way.
 const (
-	NothingAnswers Way = iota
-	CannotSend         // This host has no route to the target, or its own firewall drops the probes.
-	OthersAnswer       // Another address of the same family answers.
-	AddressAnswers     // The same address answers an echo request, or at another port.
+	NothingAnswers  Way = iota
+	CannotSend          // This host has no route to the target, or its own firewall drops the probes.
+	OnlyEchoAnswers     // The address answers an echo request, but no TCP port of its family answers, so an own edge may block TCP.
+	OthersAnswer        // A TCP port of another address of the same family answers.
+	AddressAnswers      // Some TCP port of the same family answers, and the address itself answers an echo request or at another port.
 )
 
 // Result is the outcome of the recent probes of a target.

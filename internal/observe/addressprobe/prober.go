@@ -54,7 +54,7 @@ type target struct {
 	cannotSend bool
 	misses     int // how many probes in a row have had no reply
 
-	answeringSince, answeredAt int // ticks
+	answeringSince, answeredAt, silentSince int // ticks
 }
 
 // New returns a prober without targets. The function send may fail with pathprobe.ErrLocalAddress.
@@ -126,6 +126,9 @@ func (p *Prober) Tick() {
 	for i, t := range p.targets {
 		if t.isAwaited {
 			t.isAwaited = false
+			if t.misses == 0 {
+				t.silentSince = p.tick
+			}
 			t.misses++
 			p.judgeSilence(t, answering)
 		}
@@ -164,20 +167,24 @@ func (p *Prober) probe(t *target) {
 	t.isAwaited = true
 }
 
-// answering holds the addresses at which some target has been answering for the whole loss time, and their families.
+// answering holds the latest replies, in ticks, of the targets that have been answering for the whole loss time.
 type answering struct {
-	addresses map[netip.Addr]bool
-	isIPv4    map[bool]bool
+	byAddress map[netip.Addr]int
+	overTCP   map[bool]int // The key is true for IPv4.
 }
 
 // findAnswering leaves out a target that has only just returned. When this node's way out is repaired, the targets return one by one.
 func (p *Prober) findAnswering() answering {
-	found := answering{addresses: map[netip.Addr]bool{}, isIPv4: map[bool]bool{}}
+	found := answering{byAddress: map[netip.Addr]int{}, overTCP: map[bool]int{}}
 	for _, t := range p.targets {
 		isSteady := p.tick-t.answeringSince >= p.lossTicks && p.tick-t.answeredAt <= max(p.lossTicks, slowTicks)
-		if t.result.State == Answered && isSteady {
-			found.addresses[t.To.Addr()] = true
-			found.isIPv4[t.To.Addr().Is4()] = true
+		if t.result.State != Answered || !isSteady {
+			continue
+		}
+		address := t.To.Addr()
+		found.byAddress[address] = max(found.byAddress[address], t.answeredAt)
+		if t.To.Port() != 0 {
+			found.overTCP[address.Is4()] = max(found.overTCP[address.Is4()], t.answeredAt)
 		}
 	}
 	return found
@@ -191,12 +198,25 @@ func (p *Prober) judgeSilence(t *target, others func() answering) {
 		p.setResult(t, Result{State: Missing})
 	case t.cannotSend:
 		p.setResult(t, Result{State: Lost, Way: CannotSend})
-	case others().addresses[t.To.Addr()]:
-		p.setResult(t, Result{State: Lost, Way: AddressAnswers})
-	case others().isIPv4[t.To.Addr().Is4()]:
-		p.setResult(t, Result{State: Lost, Way: OthersAnswer})
 	default:
-		p.setResult(t, Result{State: Lost, Way: NothingAnswers})
+		p.setResult(t, Result{State: Lost, Way: others().wayTo(t)})
+	}
+}
+
+// wayTo compares a lost target with the replies that have come since it fell silent. An echo reply says nothing about TCP, which a
+// firewall filters separately.
+func (a answering) wayTo(t *target) Way {
+	addressAnswers := a.byAddress[t.To.Addr()] >= t.silentSince
+	tcpPasses := a.overTCP[t.To.Addr().Is4()] >= t.silentSince
+	switch {
+	case addressAnswers && tcpPasses:
+		return AddressAnswers
+	case tcpPasses:
+		return OthersAnswer
+	case addressAnswers:
+		return OnlyEchoAnswers
+	default:
+		return NothingAnswers
 	}
 }
 

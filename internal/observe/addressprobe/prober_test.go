@@ -77,6 +77,7 @@ func TestResults(t *testing.T) {
 		"the port is dropped":     {silence(port), confirmed, Result{Lost, AddressAnswers}},
 		"the port is refused":     {func(n *network) { n.replies[port] = pathprobe.Refuse }, confirmed, Result{Lost, AddressAnswers}},
 		"the address is dropped":  {silence(port, echo), confirmed, Result{Lost, OthersAnswer}},
+		"only pings pass in IPv4": {silence(port, nameServer), confirmed, Result{Lost, OnlyEchoAnswers}},
 		"only IPv6 has a way out": {silence(port, echo, nameServer), confirmed, Result{Lost, NothingAnswers}},
 		"no route":                {func(n *network) { n.err = errors.New("unreachable") }, confirmed, Result{Lost, CannotSend}},
 		"the address is local":    {func(n *network) { n.err = pathprobe.ErrLocalAddress }, confirmed, Result{State: Untestable}},
@@ -85,11 +86,12 @@ func TestResults(t *testing.T) {
 			silence(port, echo, nameServer)(n)
 			n.run(time.Minute)
 			n.replies[echo] = pathprobe.Accept
+			n.replies[nameServer] = pathprobe.Accept
 		}, lossTime, Result{Lost, NothingAnswers}},
 		"a reload": {func(n *network) {
 			silence(port)(n)
 			n.run(lossTime)
-			n.Configure([]Target{{To: port}, {To: echo, IsControl: true}}, lossTime)
+			n.Configure([]Target{{To: port}, {To: echo, IsControl: true}, {To: nameServer, IsControl: true}}, lossTime)
 		}, confirmed - lossTime, Result{Lost, AddressAnswers}},
 	} {
 		n := newNetwork(Target{To: port}, Target{To: ipv6}, Target{To: echo, IsControl: true}, Target{To: nameServer, IsControl: true})
@@ -97,6 +99,21 @@ func TestResults(t *testing.T) {
 		tt.fault(n)
 		if n.run(tt.after); n.results[port] != tt.want {
 			t.Errorf("%s: %+v, want %+v", name, n.results[port], tt.want)
+		}
+	}
+}
+
+// A control is probed once a second, so with a short loss time its last reply can be older than the loss.
+func TestReplyFromBeforeTheLossProvesNothing(t *testing.T) {
+	port := netip.MustParseAddrPort("192.0.2.1:443")
+	targets := []Target{{To: port}, {To: netip.MustParseAddrPort("192.0.2.53:53"), IsControl: true}}
+	for phase := range time.Duration(slowTicks) {
+		n := newNetwork(targets...)
+		n.Configure(targets, Interval)
+		n.run(10*time.Second + phase*Interval)
+		clear(n.replies)
+		if n.run(4 * Interval); n.results[port] != (Result{Lost, NothingAnswers}) {
+			t.Errorf("phase %d: %+v", phase, n.results[port])
 		}
 	}
 }

@@ -174,10 +174,12 @@ func TestSiteWithoutWayOutAccusesNobody(t *testing.T) {
 	t.Parallel()
 	e := buildEdges(t)
 	e.startDaemons(control.StateUp)
-	repair := e.drop("edge-bj", `iifname "eth1" ct state new`)
-	e.expectAnswers("no way out", 6*time.Second, bothSites)
-	e.awaitAlarms(control.AlarmDNSNoWayOut + " beijing")
-	repair()
-	e.expectAnswers("the repair", 3*time.Second, bothSites)
-	e.awaitCalm(control.StateUp)
+	for _, blocked := range []string{"ct state new", "meta l4proto tcp ct state new"} {
+		repair := e.drop("edge-bj", `iifname "eth1" `+blocked)
+		e.expectAnswers("no way out for "+blocked, 8*time.Second, bothSites)
+		e.awaitAlarms(control.AlarmDNSNoWayOut + " beijing")
+		repair()
+		e.expectAnswers("the repair", 3*time.Second, bothSites)
+		e.awaitCalm(control.StateUp)
+	}
 }
