@@ -172,6 +172,18 @@ func TestInitLeavesKeptConnectionsToTheDefault(t *testing.T) {
 	}
 }
 
+func TestInitSharesHAProxysRoomAmongServices(t *testing.T) {
+	for count, want := range map[int]int{1: 50000, 5: 50000, 40: 6250, 100: 4000} {
+		flags := flagsWithoutServices + "--port 80 --haproxy 10.9.1.1"
+		for i := 1; i <= count; i++ {
+			flags += fmt.Sprintf(" --vip s%d=10.255.0.%[1]d", i)
+		}
+		if _, _, files := initFiles(t, flags); !strings.Contains(files["haproxy.cfg"], fmt.Sprintf("\n  maxconn %d ", want)) {
+			t.Errorf("%d services do not get %d clients each:\n%s", count, want, files["haproxy.cfg"])
+		}
+	}
+}
+
 func TestInitAsksForHAProxy(t *testing.T) {
 	var out bytes.Buffer
 	dir := t.TempDir()

@@ -13,7 +13,7 @@ import (
 	"rhid/internal/test/testfile"
 )
 
-// The commands of the changelog and the upgrade page must give a file of 0.9.0 the settings of a new one, also if they are run twice.
+// The commands of the changelog and the upgrade page must give a file of 0.9.0 the timers of a new one, also if they are run twice.
 func TestChangelogCorrectsHAProxysTimers(t *testing.T) {
 	page := testfile.Read(t, testfile.Root(t), "docs/how-to/upgrading.md") + testfile.Read(t, testfile.Root(t), "CHANGELOG.md")
 	var script string
@@ -35,7 +35,9 @@ func TestChangelogCorrectsHAProxysTimers(t *testing.T) {
 	}
 }
 
+// sortedSettings leaves out the log and the number of clients, which an upgrade leaves to the operator.
 func sortedSettings(file string) (settings []string) {
+	file = regexp.MustCompile(`(?m)^  (log|option tcplog|maxconn)\b.*`).ReplaceAllString(file, "")
 	for line := range strings.Lines(file) {
 		if setting, _, _ := strings.Cut(line, "#"); strings.TrimSpace(setting) != "" {
 			settings = append(settings, strings.TrimSpace(setting))

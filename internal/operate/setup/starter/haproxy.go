@@ -30,6 +30,19 @@ func (s *Setup) UsesHAProxy() bool {
 	return slices.ContainsFunc(s.services, func(service Service) bool { return service.Servers != nil })
 }
 
+// ClientsPerService returns each service's maxconn. The services share the clients that HAProxy can hold under systemd, so that none
+// locks out the others. A small deployment leaves room for services that are added later.
+func (s *Setup) ClientsPerService() int {
+	const allClients, fewestShares, fewestClients = 250_000, 5, 4000
+	shares := 0
+	for _, service := range s.services {
+		if service.Servers != nil {
+			shares++
+		}
+	}
+	return max(allClients/max(shares, fewestShares), fewestClients)
+}
+
 // Binds returns each of the service's TCP ports at each of its VIPs.
 func (s Service) Binds() (binds []netip.AddrPort) {
 	for _, vip := range s.VIPs {

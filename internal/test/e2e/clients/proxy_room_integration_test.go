@@ -43,7 +43,7 @@ defaults
 `
 )
 
-// bank is the reference deployment, with room for 40 connections where `rhid init` gives 4000.
+// bank is the reference deployment, with room for 40 connections where `rhid init` gives 50000.
 type bank struct {
 	*labcluster.Cluster
 
@@ -103,7 +103,7 @@ func TestSharedMaxconnOfOldFile(t *testing.T) {
 // It ends with the death of a server.
 func TestServicesHaveTheirOwnRoom(t *testing.T) {
 	t.Parallel()
-	b := startBank(t, func(text string) string { return replaceOnce(t, text, "  maxconn 4000", "  maxconn 40") })
+	b := startBank(t, func(text string) string { return replaceOnce(t, text, "  maxconn 50000", "  maxconn 40") })
 	atm := b.client.StartTerminals(bankATM, lab.TerminalOptions{Held: 26})
 	pos := b.client.StartTerminals(bankPOS, lab.TerminalOptions{Held: 20})
 	if out := b.rhid("doctor"); strings.Contains(out, "proxy-room") {

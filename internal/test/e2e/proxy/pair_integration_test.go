@@ -92,7 +92,7 @@ const smallMaxconn = 40
 // lowerMaxconn edits the file that `rhid init` has written.
 func (p *pair) lowerMaxconn() {
 	p.t.Helper()
-	p.lb1.Patch(fmt.Sprintf("# haproxy.cfg\n-  maxconn 4000\n+  maxconn %d\n", smallMaxconn))
+	p.lb1.Patch(fmt.Sprintf("# haproxy.cfg\n-  maxconn 50000\n+  maxconn %d\n", smallMaxconn))
 }
 
 func (p *pair) fillHAProxy() (crowd []net.Conn) {
