@@ -125,7 +125,7 @@ type Inputs struct {
 	Certainty Certainty
 	Quorum    bool              // partition quorum: a minority takes over nothing new
 	Refused   string            // why peers reject this node; empty if they accept it
-	Routed    map[string]string // peer whose route the routers send, by service; never Self
+	Routed    map[string]string // where the routers lead, by service; never Self
 	Unsynced  bool              // running peers reject this node, and what they announce or have drained is unknown
 	Covered   map[string]bool   // services whose clients DNS sends to other sites, so that drained nodes are no last resort
 	Intents   []Intent

@@ -167,3 +167,17 @@ func TestUnheardStandbyLearnsThatALossHasLasted(t *testing.T) {
 	r.equal("unable afterwards", saysUnable(), true)
 	r.wantCode("atm", services.CodeHealthy)
 }
+
+// With OSPF, or a router that sends no routes to the hosts, only the service probes show a node with a wrong key that another serves.
+func TestLockedOutNodeLeavesAnAnsweringVIPAlone(t *testing.T) {
+	d := &driver{Engine: New(newModel(t, overBGP), Options{}, time.Unix(1e9, 0)), t: t}
+	alone := viewWithPeer(cluster.Unknown, cluster.ServiceState{})
+	alone.Problems = []cluster.Problem{{Code: cluster.ProblemWrongKey}}
+	echo := pathprobe.Echo()
+	d.feed(d.healthy(), ClusterObserved{alone}, SessionsObserved{"10.1.0.254": {Established: true, IPv4: true}},
+		ProbesChanged{{VIP: atmVIP}: {Lost: true, Service: pathprobe.ServiceResult{Answered: echo}}})
+	d.expect(time.Minute, services.Withdraw)
+	d.expect(time.Hour, services.Withdraw)
+	d.feed(ProbesChanged{{VIP: atmVIP}: {Lost: true, Confirmed: true, Service: pathprobe.ServiceResult{Lost: echo, Confirmed: echo}}})
+	d.expect(0, services.Announce)
+}

@@ -209,7 +209,7 @@ func TestFirstSessionHasUntilTheSettleTimeout(t *testing.T) {
 	}
 }
 
-// With a wrong gossip key, the routers are the only sign that another node is active.
+// With a wrong gossip key, the routers can still show that another node is active.
 func TestLockedOutNodeLeavesARoutedServiceAlone(t *testing.T) {
 	d := &driver{Engine: New(newModel(t, overBGP), Options{}, time.Unix(1e9, 0)), t: t}
 	alone := viewWithPeer(cluster.Unknown, cluster.ServiceState{})

@@ -91,7 +91,7 @@ func (d *deployment) restoreWithOldKey() {
 	d.Must(node, "tar -C / --exclude=journal -czf "+backup+" var/lib/rhid")
 	d.follow(d.job("Renew the gossip key"))
 	d.allowLossesAt(node)
-	// The manual says that such a node acts as in a partition, so it may draw the clients of any service.
+	// Such a node takes a VIP that does not answer for a moment, so it may draw the clients of any service.
 	d.expected.mayVisit = func(_ bankService, visited string, _ experience) bool { return visited == node }
 	d.Enter(operatorHost, "rhid drain node:"+node+" --wait 1m", hostlab.AnyOutput)
 	d.Must(node, "systemctl stop rhid && tar -C / -xzf "+backup+" && rm "+backup+" && systemctl start --no-block rhid")

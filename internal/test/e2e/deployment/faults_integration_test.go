@@ -199,6 +199,7 @@ func (d *deployment) loseHost() {
 	const node = "lb-bj-2"
 	backUp, restore := d.cut(d.job("Back up and restore"), "<!-- "+node+" is lost -->")
 	d.follow(backUp)
+	d.follow(d.job("Renew the gossip key")) // The backup's key is then out of date.
 	d.failOver(fault{
 		subject: "node:" + node, nodes: []string{node}, wait: silentHostWait, alarm: control.AlarmNodeDead, estimate: silentHost,
 		inside: faultOn(control.AlarmIsolated, node),
