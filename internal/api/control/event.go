@@ -23,6 +23,7 @@ type Event struct {
 
 	ServiceState ServiceState `json:"service_state,omitempty"` // when an alarm of the service began or ended
 	Alarm        *AlarmFields `json:"alarm,omitempty"`         // of an alarm or a failover; nil if an older release recorded or passed it on
+	Blame        Blame        `json:"blame,omitzero"`          // of an outage
 
 	Shadow bool `json:"shadow,omitempty"` // in shadow mode: nothing was done
 

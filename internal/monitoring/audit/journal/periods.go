@@ -5,6 +5,7 @@ import (
 	"sort"
 	"time"
 
+	"rhid/internal/api/control"
 	"rhid/internal/sys/times"
 )
 
@@ -15,6 +16,8 @@ type Period struct {
 	Seconds float64   `json:"seconds"`
 	Cause   string    `json:"cause,omitempty"`
 	Node    string    `json:"node,omitempty"` // of an outage: the node that failed, or else the one that was active
+
+	Blame control.Blame `json:"blame,omitzero"` // of an outage: its cause as fields, unless no node has seen it
 }
 
 // contains reports whether a time lies in the period, which does not include its end.
