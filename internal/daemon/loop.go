@@ -19,6 +19,7 @@ import (
 	"rhid/internal/failover/observed"
 	"rhid/internal/failover/retention"
 	"rhid/internal/failover/search"
+	"rhid/internal/failover/timing"
 	"rhid/internal/monitoring/audit/recording"
 	"rhid/internal/monitoring/report"
 	"rhid/internal/sys/state"
@@ -213,7 +214,11 @@ func (l *loop) collectCheckEvents(first checks.Event) failover.ChecksChanged {
 // step runs the engine on events and on the current state of the backends.
 func (l *loop) step(events ...failover.Event) {
 	now := time.Now()
-	if gap := l.stalls.takePause(); gap >= stallAfter {
+	gap := l.stalls.takePause()
+	if gap >= timing.NoticeablePause {
+		events = append(events, failover.Paused{For: gap})
+	}
+	if gap >= stallAfter {
 		l.pastStalls.Add(gap, now)
 		events = slices.Insert(events, 0, failover.Event(failover.Stalled{For: gap}))
 	}

@@ -10,14 +10,14 @@ import (
 	"rhid/internal/sys/async"
 )
 
-// The journal has the end of an outage a few seconds after the status shows it.
+// The journal has the start and the end of an outage a moment after the status shows them.
 const (
 	journalLag   = 4 * time.Second
 	journalRetry = 500 * time.Millisecond
 )
 
-// RecentOutages returns what the clients of the configured services have suffered since a time. If a service works again
-// and its outage has no end yet, it waits briefly for that record, because the outage would otherwise seem to go on.
+// RecentOutages returns what the clients of the configured services have suffered since a time. It waits briefly for the
+// journal to agree with the status, because an outage would otherwise be missing, or seem to go on.
 func (q *queries) RecentOutages(ctx context.Context, since time.Time) ([]control.ServiceOutage, error) {
 	if q.journal.kept == nil {
 		return []control.ServiceOutage{}, nil
@@ -29,12 +29,12 @@ func (q *queries) RecentOutages(ctx context.Context, since time.Time) ([]control
 		}
 		q.journals.Fetch(ctx)
 		outages := status.OwnOutages(outagesSince(q.journal.kept.Recent(), since, time.Now()))
-		lacksEnd := func(o control.ServiceOutage) bool {
-			return o.Ongoing && slices.ContainsFunc(status.Services, func(s control.Service) bool {
-				return s.Name == o.Service && !s.Delivered().Fails()
-			})
+		ongoing := map[string]bool{}
+		for _, o := range outages {
+			ongoing[o.Service] = ongoing[o.Service] || o.Ongoing
 		}
-		if !slices.ContainsFunc(outages, lacksEnd) || time.Now().After(deadline) || !async.Sleep(ctx, journalRetry) {
+		disagrees := func(s control.Service) bool { return ongoing[s.Name] != s.Delivered().Fails() }
+		if !slices.ContainsFunc(status.Services, disagrees) || time.Now().After(deadline) || !async.Sleep(ctx, journalRetry) {
 			return outages, nil
 		}
 	}

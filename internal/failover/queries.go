@@ -112,6 +112,7 @@ func (s *service) status(drills *drill.Runner) status.Service {
 		Changed: s.alarms.Changed, GroupSplit: s.alarms.GroupSplit, Short: s.alarms.Short, Redundancy: s.alarms.Redundancy,
 	}
 	out.Downtime = s.downtime.Status()
+	out.Downtime.IsKept = s.keepsDowntime()
 	routeSince, routeWhy := s.route.Yielding()
 	switch since, why := s.proxy.Yielding(); {
 	case !out.Degraded.IsZero():

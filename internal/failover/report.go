@@ -11,6 +11,7 @@ import (
 	"rhid/internal/failover/downtime"
 	"rhid/internal/failover/observed"
 	"rhid/internal/observe/pathprobe"
+	"rhid/internal/sys/times"
 )
 
 // This file has the last phase of an evaluation: the next probes, the alarms and the gossip. Nothing in it changes a route.
@@ -112,13 +113,16 @@ func (e *Engine) trackAlarms(s *service) {
 	if !s.view.Remote {
 		s.alarms.TrackFailover(&s.view, &s.last.Plan, s.route.Describe(s.last.State).Tentative, e.drills.Failed)
 	}
-	if !s.view.Remote && !s.view.DNSOnly() { // A name's clients go to another site when one site's service fails.
+	if s.keepsDowntime() {
 		s.trackDowntime(e.network)
 	}
 	s.alarms.RecordProbes(&s.view, alarms.Probes{
 		Paths: s.evidence.OwnPaths, LossBegan: s.downtime.LossBegan(), Returning: s.contact.ReturnsUnheard(),
 	})
 }
+
+// keepsDowntime reports whether this node keeps an account of the service. A name's clients go to another site when one site's fails.
+func (s *service) keepsDowntime() bool { return !s.view.Remote && !s.view.DNSOnly() }
 
 // trackDowntime gives the account of downtime what this node has observed.
 func (s *service) trackDowntime(network *observed.Network) {
@@ -132,6 +136,9 @@ func (s *service) trackDowntime(network *observed.Network) {
 		ServesClients:      s.serving.ServesClients(),
 		ClientsConnect:     s.serving.Clients().Proven,
 		OtherProgramServes: !s.alarms.OtherProgramSince.IsZero(),
+	}
+	if lastGood := s.health.LastGood(); !lastGood.IsZero() {
+		facts.FailedAt = times.Max(lastGood, outageTimes{s}.Onset())
 	}
 	switch {
 	case facts.ProxyExited:

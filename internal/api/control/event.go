@@ -25,6 +25,9 @@ type Event struct {
 	Alarm        *AlarmFields `json:"alarm,omitempty"`         // of an alarm or a failover; nil if an older release recorded or passed it on
 	Blame        Blame        `json:"blame,omitzero"`          // of an outage
 
+	Earlier        *EarlierOutages `json:"earlier,omitempty"`         // of an outage: those that share its record
+	RecordsOutages bool            `json:"records_outages,omitempty"` // of a state: the node records each outage of the service
+
 	Shadow bool `json:"shadow,omitempty"` // in shadow mode: nothing was done
 
 	LastGood time.Time `json:"last_good,omitzero"` // the last good probe of a failed service, or the last heartbeat of a dead node
@@ -42,8 +45,34 @@ const (
 // What a node's service events say about an outage that it has seen. The outage lasted from Onset until the event.
 const (
 	Outage         = "outage ended"
+	OpenOutage     = "outage ongoing"        // It lasts until the node records its end, or no longer runs.
 	PossibleOutage = "possible outage ended" // nothing shows whether clients have failed
 )
+
+// EarlierOutages are outages that have no record of their own, because their service has failed too often.
+type EarlierOutages struct {
+	// Milliseconds has two numbers for each outage: how long before the event's Onset it began, and its length.
+	Milliseconds [][2]int64 `json:"ms"`
+}
+
+// Add adds an outage. The argument onset is that of the event.
+func (e *EarlierOutages) Add(onset, from, to time.Time) {
+	inMilliseconds := func(d time.Duration) int64 { return d.Round(time.Millisecond).Milliseconds() }
+	e.Milliseconds = append(e.Milliseconds, [2]int64{inMilliseconds(onset.Sub(from)), inMilliseconds(to.Sub(from))})
+}
+
+// Outages yields the start and the end of each outage in a record of outages.
+func (e *Event) Outages(yield func(from, to time.Time) bool) {
+	if e.Earlier != nil {
+		for _, outage := range e.Earlier.Milliseconds {
+			from := e.Onset.Add(-time.Duration(outage[0]) * time.Millisecond)
+			if !yield(from, from.Add(time.Duration(outage[1])*time.Millisecond)) {
+				return
+			}
+		}
+	}
+	yield(e.Onset, e.Time)
+}
 
 // StoodStill is what a daemon records after its process has not run for a while. Its Onset is when that began.
 const StoodStill = "stood still"

@@ -8,7 +8,6 @@ import (
 	"rhid/internal/failover/status"
 	"rhid/internal/failover/timing"
 	"rhid/internal/failover/view"
-	"rhid/services"
 )
 
 // This file measures for how long clients have failed behind a proxy.
@@ -53,17 +52,8 @@ func (s *Recorder) TrackBehindProxy(v *view.Service) {
 }
 
 // TrackActiveServers times how long this announcer has served through backup servers while no node has had an active one. The last backup
-// is often a page of apology, which passes every check and probe. The servers of a site that is unheard may be the backups, and may work.
+// is often a page of apology, which passes every check and probe.
 func (s *Recorder) TrackActiveServers(v *view.Service, servesThroughBackups bool) {
-	order := v.Model.Conf.Order
-	mayHaveActiveServers := func(node string) bool {
-		if state := v.Reported(node); state.Fitness != services.Unknown {
-			return !state.OnBackups && !state.FailsChecks()
-		}
-		return !slices.ContainsFunc(order, func(other string) bool {
-			return v.Node.SiteOf(other) == v.Node.SiteOf(node) && v.Reported(other).Fitness != services.Unknown
-		})
-	}
-	v.TrackSince(&s.onBackupsSince, servesThroughBackups && !slices.ContainsFunc(order, mayHaveActiveServers))
+	v.TrackSince(&s.onBackupsSince, servesThroughBackups && !v.MayHaveActiveServers())
 	v.TrackSince(&s.NoActiveServersSince, v.Elapsed(s.onBackupsSince, timing.NoActiveServers))
 }

@@ -44,17 +44,48 @@ func (all periods) sumWithin(outer period) (sum time.Duration) {
 
 // account has a service's outages. The zero value has none.
 type account struct {
-	total     time.Duration // of all certain outages since the daemon's start
-	certain   periods       // the recent ones among them
+	total     time.Duration // of all outages since the daemon's start
+	counted   periods       // the recent ones among them
+	certain   periods       // those among the recent ones that count towards the budget too
 	suspected periods       // These count only towards the budget.
+	unseen    period        // the latest pause of this node's process
+	logbook   logbook
 
 	// budgetBegan is when clients were last served during a brief loss of probes. Nothing before it counts towards the budget.
 	budgetBegan time.Time
 }
 
-// add records an outage. It may overlap the earlier ones. It replaces a suspicion of the same time, which is less exact.
+// add records an outage that this node has seen, and that counts towards the budget. It may overlap the earlier ones.
 func (a *account) add(p period) {
-	a.total += p.length() - a.certain.sumWithin(p)
+	a.count(p)
+	a.charge(p)
+}
+
+// addHeard is like add, for an outage that a peer has seen. The peer journals it, with its exact times.
+func (a *account) addHeard(p period) {
+	a.addToTotal(p)
+	a.charge(p)
+}
+
+// count is like add, for an outage that does not count towards the budget.
+func (a *account) count(p period) {
+	before := period{p.from, times.Min(p.to, a.unseen.from)}
+	after := period{times.Max(p.from, a.unseen.to), p.to}
+	for _, seen := range []period{before, after} {
+		if !seen.to.Before(seen.from) {
+			a.addToTotal(seen)
+			a.logbook.note(seen)
+		}
+	}
+}
+
+func (a *account) addToTotal(p period) {
+	a.total += p.length() - a.counted.sumWithin(p)
+	a.counted = a.counted.with(p, 0)
+}
+
+// charge counts an outage towards the budget. It replaces a suspicion of the same time, which is less exact.
+func (a *account) charge(p period) {
 	a.certain = a.certain.with(p, 0)
 	a.suspected = slices.DeleteFunc(a.suspected, func(s period) bool { return p.from.Sub(s.to) < timing.VerdictLag })
 }
@@ -90,6 +121,7 @@ func (a *account) forBudget(open period) (outages periods) {
 // forgetBefore drops the periods that are too old for the budget.
 func (a *account) forgetBefore(start time.Time) {
 	isOld := func(p period) bool { return p.to.Before(start) }
+	a.counted = slices.DeleteFunc(a.counted, isOld)
 	a.certain = slices.DeleteFunc(a.certain, isOld)
 	a.suspected = slices.DeleteFunc(a.suspected, isOld)
 }

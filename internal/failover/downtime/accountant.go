@@ -1,7 +1,7 @@
 package downtime
 
 import (
-	"log/slog"
+	"cmp"
 	"slices"
 	"time"
 
@@ -34,6 +34,7 @@ type Facts struct {
 	ServesClients  bool // This node's clients are served or quiet, although probes are lost.
 	ClientsConnect bool // As before, and new connections prove it.
 
+	FailedAt           time.Time // when the fault began that fails this node's health checks or links; zero if there is none
 	ReconnectedAt      time.Time // when Disconnected last ended
 	OtherProgramServes bool      // keepalived still has the VIP, so no route is due.
 }
@@ -44,7 +45,14 @@ type Accountant struct {
 	budget  budget
 	shared  sharedOutages
 
-	failingSince     time.Time // since when clients are certain to fail; zero if they are not
+	failingSince     time.Time // since when clients are certain to fail, and that counts towards the budget; zero otherwise
+	countingSince    time.Time // as before, whether or not it counts towards the budget
+	startedAt        time.Time
+	announcedSince   time.Time // as of the previous evaluation
+	hadFailed        bool
+	lastDeathAt      time.Time // when gossip last declared an announcer dead
+	lastHeartbeat    time.Time // of that node, until this one announces
+	pausedFor        time.Duration
 	updatedAt        time.Time
 	exitedAt         time.Time // since when clients have come to this node's exited proxy
 	lackedServers    bool
@@ -60,9 +68,8 @@ type Accountant struct {
 func (s *Accountant) Update(v *view.Service, in *Facts) {
 	limits := limitsFor(lossTime(v))
 	s.account.forgetBefore(v.Now.Add(-limits.window))
-	if !s.failingSince.IsZero() {
-		s.account.add(period{s.updatedAt, v.Now})
-	}
+	s.trackPause(v, in)
+	s.continueOutage(v)
 	routes := surveyRoutes(v, in)
 	hasBegun := !in.Observed.FirstExportAt.IsZero() && !in.OtherProgramServes
 	isDue := hasBegun && !v.DrainedEverywhere() && (!routes.allAreUnhealthy || !isUnderMaintenance(v))
@@ -80,14 +87,45 @@ func (s *Accountant) Update(v *view.Service, in *Facts) {
 	s.trackServers(v, in)
 	s.trackLoss(v, in, isDue, isShown)
 	s.trackCutOff(v, in)
+	s.trackFailedCheck(v, in)
+	s.trackTakeover(v, in)
 
+	v.TrackSince(&s.countingSince, s.lacksService(v, in, routes) || fails)
 	v.TrackSince(&s.failingSince, fails)
+	s.journal(v, in)
+	s.announcedSince = in.Observed.AnnouncingSince
 	s.updatedAt = v.Now
 	openSince := s.failingSince
 	if s.lossCounts(v) {
 		openSince = times.MinNonZero(openSince, s.loss.since)
 	}
 	s.budget.judge(&v.Clock, limits, s.account.forBudget(period{openSince, v.Now}), !openSince.IsZero())
+}
+
+// continueOutage adds the time since the previous evaluation, if clients were failing then.
+func (s *Accountant) continueOutage(v *view.Service) {
+	s.startedAt = cmp.Or(s.startedAt, v.Now)
+	if !s.countingSince.IsZero() {
+		s.account.count(period{s.updatedAt, v.Now})
+	}
+	if !s.failingSince.IsZero() {
+		s.account.charge(period{s.updatedAt, v.Now})
+	}
+}
+
+// journal looks for the cause of the outages that the journal lacks, and records them when they are due.
+func (s *Accountant) journal(v *view.Service, in *Facts) {
+	book := &s.account.logbook
+	isOpen := !s.countingSince.IsZero()
+	if isOpen {
+		s.account.count(period{v.Now, v.Now})
+	}
+	mayGrow := s.lossCounts(v)
+	if mayGrow || len(book.pending) > 0 {
+		book.hadRoute = book.hadRoute || !s.announcedSince.IsZero() || !in.Observed.AnnouncingSince.IsZero()
+		book.diagnosis.observe(v, in)
+	}
+	book.write(v, isOpen, mayGrow)
 }
 
 // addUnnoticed adds the beginning of this announcer's outage, which its health checks or its proxy's counters have found only now.
@@ -108,7 +146,7 @@ func (s *Accountant) LossBegan() time.Time { return s.loss.since }
 // Status returns the account's results.
 func (s *Accountant) Status() status.Downtime {
 	d := status.Downtime{OverBudgetSince: s.budget.overSince, SeriesBegan: s.budget.seriesBegan, Counted: s.account.total}
-	if !s.failingSince.IsZero() {
+	if !s.countingSince.IsZero() {
 		d.GrowsSince = s.updatedAt
 	}
 	return d
@@ -117,6 +155,8 @@ func (s *Accountant) Status() status.Downtime {
 // routes is what the live nodes say about their routes and clients.
 type routes struct {
 	allAreUnhealthy bool // No node that clients may reach passes its health checks.
+	hasHealthyRoute bool // A live node that passes them has a route.
+	usesBackups     bool // A node that has a route has only backup servers left.
 	losesClients    bool // Clients fail behind the proxy of a node that has a route.
 	isDisturbed     bool // Some node reports trouble, which may be an outage.
 }
@@ -128,17 +168,21 @@ func surveyRoutes(v *view.Service, in *Facts) (r routes) {
 	for peer := range v.Node.LivePeers {
 		state := peer.Service(v.Name)
 		r.note(&state)
-		if state.IsExported() {
+		// After the loss of its sessions, a router may keep a node's route for a graceful restart.
+		isReached := func(p *observed.Path) bool { return !p.Lost && slices.Contains(p.Nodes, peer.Name) }
+		if state.IsExported() || (state.Announcing && len(in.Observed.Paths) > 0 && in.Observed.AllPaths(isReached)) {
 			hasExited := state.Code == services.CodeNoListener
 			isHealthy = isHealthy || (state.Fitness > services.Out && !hasExited)
 		}
 	}
+	r.hasHealthyRoute = isHealthy
 	r.allAreUnhealthy = !isHealthy && (!v.HasUnheardNode() || reachesOnlyLiveNodes(v, in))
 	return r
 }
 
 func (r *routes) note(state *cluster.ServiceState) {
 	r.isDisturbed = r.isDisturbed || state.IsDisturbed()
+	r.usesBackups = r.usesBackups || (state.IsExported() && state.OnBackups)
 	_, failsBehindProxy := state.FailsBehindProxy()
 	r.losesClients = r.losesClients || (state.IsExported() && failsBehindProxy)
 }
@@ -194,23 +238,18 @@ func (s *Accountant) trackServers(v *view.Service, in *Facts) {
 	s.clientsFailedToo = in.ClientsFailToo
 }
 
-// addOwn adds an outage that this node has seen itself, and that has just ended. It journals the outage, and gossips a brief one.
+// addOwn adds an outage that this node has seen itself, and that has just ended. It gossips a brief one.
 func (s *Accountant) addOwn(v *view.Service, began time.Time, why string) {
 	outage := period{began, v.Now}
 	if outage.length() == 0 {
 		return
 	}
 	s.account.add(outage)
-	record(v, control.Outage, began, why)
+	s.account.logbook.why = cmp.Or(s.account.logbook.why, why)
 	if outage.length() < briefLimit(v) {
 		s.shared.publish(outage)
 		v.Recheck()
 	}
-}
-
-// record journals a period that ends now.
-func record(v *view.Service, what string, began time.Time, why string) {
-	v.Node.Record(slog.LevelInfo, control.Event{Kind: "service", Subject: v.Name, Service: v.Name, What: what, Onset: began, Detail: why})
 }
 
 func lossTime(v *view.Service) time.Duration { return v.Node.Config().Cluster.LossTime }

@@ -51,7 +51,7 @@ func (s *sharedOutages) collect(v *view.Service, a *account) {
 			if known := a.lastEnd(); v.Now.Sub(known) < timing.VerdictLag {
 				end = known
 			}
-			a.add(period{end.Add(-length), end})
+			a.addHeard(period{end.Add(-length), end})
 			s.endedAt = times.Max(s.endedAt, end)
 		}
 		if s.peers == nil {

@@ -148,6 +148,7 @@ type Check struct {
 
 // Downtime is the time in which a service's clients were not served, as this node has seen it.
 type Downtime struct {
+	IsKept     bool          // This node counts and journals the downtime: it is a candidate, and the service has a VIP.
 	Counted    time.Duration // since the daemon's start
 	GrowsSince time.Time     // the end of Counted, if clients still fail; zero otherwise
 

@@ -101,6 +101,8 @@ const (
 	PageDelay = 4 * time.Second
 	// VerdictLag is how long after an outage the nodes may still say that clients fail.
 	VerdictLag = RecoveryNoticed + ClientFailure
+	// NoticeablePause is how long an announcer's process must pause for that to be an outage. A standby takes over after about as long.
+	NoticeablePause = time.Second
 	// OutagePause is how long a service that keeps failing must work before its alarm ends.
 	OutagePause = 7 * time.Second
 )

@@ -51,6 +51,9 @@ func startScorer(w *World) *scorer {
 		}
 	}
 	for _, h := range w.Hosts {
+		if h.On {
+			s.journalState(h, w.Now())
+		}
 		if s.vip.Offers(h) {
 			s.journalRoute(h, "announced")
 		}
@@ -62,6 +65,17 @@ func startScorer(w *World) *scorer {
 func (s *scorer) journal(h *Host, event control.Event) {
 	event.Node = h.Name
 	s.records = append(s.records, journal.Record{Event: event})
+	if event.Kind == "daemon" && event.What == control.Started {
+		s.journalState(h, event.Time)
+	}
+}
+
+// journalState adds a daemon's first record of the state, which says that it records the outages itself.
+func (s *scorer) journalState(h *Host, at time.Time) {
+	s.journal(h, control.Event{
+		Time: at, Kind: "service", Subject: s.vip.Service, Service: s.vip.Service, What: control.FoundServed, Code: control.CodeState,
+		RecordsOutages: true,
+	})
 }
 
 // journalRoute adds the record that a daemon writes when its announcer has changed a route.

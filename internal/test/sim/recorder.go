@@ -105,7 +105,7 @@ func (r *recorder) recordReports() {
 
 func (r *recorder) noteOutage(h *Host, event control.Event) {
 	if event.What == control.Outage {
-		length := r.w.Now().Sub(event.Onset).Round(resolution)
+		length := event.Time.Sub(event.Onset).Round(resolution)
 		r.outages = append(r.outages, fmt.Sprintf("%s has journaled an outage of %s for %s", h.Name, event.Service, length))
 	}
 }

@@ -5,8 +5,6 @@ import (
 	"maps"
 	"slices"
 	"time"
-
-	"rhid/internal/sys/times"
 )
 
 const (
@@ -78,38 +76,28 @@ func (l *ledger) account(from, to, knownUntil time.Time) (all []Availability) {
 
 // account divides a period into outages, available time and unknown time.
 //
-// Outages come from two sources: the records of routes, health checks and probes, which have exact times, and the states
-// that the nodes have recorded. Time is available only if a node has recorded that clients were served. Releases before
-// 0.6.0 recorded no states, so while only those ran, a route without a known failure counts as served.
+// The outages are those that the nodes have recorded. Only for a time in which no node has done so are they inferred from the other
+// records. The sampled states say which of the remaining time is available: that in which a node has found the clients served.
 func (s *serviceLedger) account(whole periods, c coverage) Availability {
-	routeless := s.routeless(whole[0].To)
-	served := union(s.found.served)
-	// Probes are also lost while a service's first route spreads. No client was served before, so none has failed.
-	precedesFirstRoute := func(loss Period) bool {
-		wasServed := served.includes(loss.From.Add(-stateInterval))
-		return !wasServed && len(routeless.overlapping(Period{From: loss.To.Add(-routeSpreads), To: loss.To})) > 0
-	}
-	losses := union(slices.DeleteFunc(s.certainLosses, precedesFirstRoute))
-	// A route that was kept serves again as soon as its proxy is back. The probes show that before any health check has risen.
-	isBrief := func(loss Period) bool { return loss.To.Sub(loss.From) < 2*stateInterval }
-	failed, _ := splitAtRecovery(s.failed, slices.DeleteFunc(slices.Clone(losses), isBrief))
-	measured := union(failed, losses).without(routeless)
-	reported, outdated := splitAtRecovery(union(s.found.failing), measured)
-	_, outdatedDoubts := splitAtRecovery(s.found.unknown, measured)
-	outages := union(measured, reported).within(c.observed)
+	accounted := union(s.found.accounted)
+	inferred := s.infer(whole[0].To, c)
+	recorded := s.mergeRecords().within(accounted)
+	outages := union(inferred.outages.without(accounted), recorded).within(c.observed)
 	s.explain(outages)
+	s.blame(outages)
 
-	doubtful := union(routeless, s.unverifiedLosses).within(c.stateless)
-	// The time by which a state has lagged behind a recovery is available, if the next state confirms that recovery.
-	confirmed := slices.DeleteFunc(append(outdated, outdatedDoubts...), func(p Period) bool { return !served.includes(p.To) })
 	possible := union(s.possible)
-	served = union(served, confirmed, c.stateless.without(doubtful)).without(possible)
+	served := union(inferred.served.without(accounted), s.servedAround(recorded).within(accounted)).without(possible)
 	unknown := whole.without(served).without(outages)
 	unobserved := periods{{From: whole[0].From, To: whole[0].To, Cause: "no node is known to have run"}}.without(c.observed)
+	unconfirmed := unionByCause(s.found.failing).within(accounted)
+	for i := range unconfirmed {
+		unconfirmed[i].Cause = withDetail("clients may have failed", unconfirmed[i].Cause)
+	}
 
 	a := Availability{
 		Outages: outages.within(whole),
-		Unknown: explainUnknown(unknown, union(doubtful, unobserved), unionByCause(s.found.unknown), possible),
+		Unknown: explainUnknown(unknown, union(inferred.doubtful, unobserved), unionByCause(s.found.unknown), possible, unconfirmed),
 		Moves:   s.handovers.plannedMoves(whole[0], outages),
 
 		UnplannedMoves: s.handovers.unplannedMoves(whole[0], outages),
@@ -120,30 +108,6 @@ func (s *serviceLedger) account(whole periods, c coverage) Availability {
 		a.Percent = new(max(0, 100*(1-a.OutageSeconds/known)))
 	}
 	return a
-}
-
-// routeless returns the times in which the service had no route, and none was due.
-func (s *serviceLedger) routeless(end time.Time) periods {
-	beforeFirst := Period{To: end, Cause: "the journal has no record of its route"}
-	if len(s.held) > 0 {
-		beforeFirst.To = s.held[0].From
-		beforeFirst.Cause = "before its first route in the journal"
-	}
-	return union([]Period{beforeFirst}, s.unconfigured)
-}
-
-// splitAtRecovery ends each recorded state at the measured recovery that it has lagged behind, if there is one. It
-// returns the shortened periods, and the parts that it has cut off.
-func splitAtRecovery(recorded []Period, measured periods) (shortened, outdated []Period) {
-	for _, p := range recorded {
-		if recent := measured.overlapping(Period{From: p.To.Add(-stateLag), To: p.To}); len(recent) > 0 {
-			recovery := times.Min(p.To, times.Max(p.From, recent[len(recent)-1].To))
-			outdated = append(outdated, Period{From: recovery, To: p.To})
-			p.To = recovery
-		}
-		shortened = append(shortened, p)
-	}
-	return shortened, outdated
 }
 
 // explainUnknown splits the unknown time by its causes. An earlier list of causes has precedence over a later one.

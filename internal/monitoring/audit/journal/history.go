@@ -24,7 +24,8 @@ type Outage struct {
 	Seconds  float64   `json:"seconds"`           // for how long clients have failed
 	Ongoing  bool      `json:"ongoing,omitempty"`
 
-	Cause string `json:"cause,omitempty"`
+	Cause string        `json:"cause,omitempty"`
+	Blame control.Blame `json:"blame,omitzero"`
 }
 
 // History is the active nodes and the outages of the services that a query names. The zero value is empty.
@@ -66,6 +67,7 @@ func (r *Reader) history(now, horizon time.Time) (*History, error) {
 // outageOf returns a period of a service's account as an outage. end is the end of that account.
 func (c coverage) outageOf(service string, p Period, end time.Time) Outage {
 	outage := Outage{Service: service, Node: p.Node, LastGood: p.From, Seconds: p.Seconds, Ongoing: p.To.Equal(end), Cause: p.Cause}
+	outage.Blame = p.Blame
 	if c.observed.includes(p.To.Add(time.Nanosecond)) {
 		outage.Restored = p.To
 	}

@@ -1,17 +1,15 @@
 package journal
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"time"
 
 	"rhid/internal/api/control"
-	"rhid/internal/sys/times"
 	"rhid/services"
 )
 
-// ledger is the one account of outages and moves, which every report reads. To the history of the routes it adds when
+// ledger merges the nodes' records of outages and moves, and every report reads it. To the history of the routes it adds when
 // each daemon ran, which states it found, when its path or service probes were lost, and why routes were withdrawn.
 type ledger struct {
 	*routeHistory
@@ -25,6 +23,7 @@ type ledger struct {
 // serviceLedger is the part of the ledger that concerns one service.
 type serviceLedger struct {
 	// The records fill these.
+	records     []outageRecord
 	losses      []*probeLoss
 	possible    []Period // brief times in which clients may have failed
 	withdrawals []cause  // every end of a route that has a reason
@@ -98,9 +97,13 @@ func (l *ledger) takeServiceRecord(r *Record, own *run) {
 	case r.IsStateEvent():
 		l.service(r.Service).trackRetirement(r)
 		own.trackState(r, l.outOfContact(r.Node))
+		if !r.RecordsOutages {
+			own.endOpenOutage(r.Service, l.service(r.Service), r.Time)
+		}
 	case r.Kind == "service" && isVerdict(r.What):
 		l.trackVerdict(r)
 	case r.Kind == "service":
+		own.trackOutages(r, l.service(r.Service))
 		own.trackProbes(r, l.service(r.Service))
 	case r.Kind == "route":
 		l.service(r.Service)
@@ -180,47 +183,6 @@ func (l *ledger) close(end, knownUntil time.Time) coverage {
 		s := l.service(held.Service)
 		s.held = append(s.held, held)
 	}
-	withGaps(l.all, func(h control.Held) {
-		if h.Node == "" {
-			l.service(h.Service).addGap(h.From, cmp.Or(h.To, end))
-		}
-	})
-	for _, failure := range l.failures {
-		if l.isDisproved(failure) {
-			continue
-		}
-		s := l.service(failure.service)
-		from := times.Max(failure.lastGood, failure.onset)
-		s.failed = append(s.failed, Period{From: from, To: cmp.Or(failure.replaced, end)})
-		s.faults = append(s.faults, cause{at: from, node: failure.node, text: failure.cause})
-	}
-	for _, s := range l.services {
-		s.found.endAtFirstRecovery()
-		for _, loss := range s.losses {
-			if loss.To.IsZero() {
-				loss.To = end
-			} else {
-				loss.To = s.found.firstRecovery(&loss.sighting)
-			}
-			if loss.unverified {
-				s.unverifiedLosses = append(s.unverifiedLosses, loss.Period)
-			} else {
-				s.certainLosses = append(s.certainLosses, loss.Period)
-			}
-		}
-	}
+	l.closeInference(end)
 	return covered
-}
-
-// addGap adds a time without any route. It is an outage if a node's decision, death or restart explains it. If none
-// is recorded, a reload has removed the service.
-func (s *serviceLedger) addGap(from, to time.Time) {
-	near := causesBetween(s.withdrawals, from.Add(-causeDelay), from.Add(causeDelay))
-	if len(near) == 0 {
-		s.unconfigured = append(s.unconfigured, Period{From: from, To: to, Cause: notConfigured})
-		return
-	}
-	c := slices.MinFunc(near, func(a, b cause) int { return cmp.Compare(a.at.Sub(from).Abs(), b.at.Sub(from).Abs()) })
-	s.failed = append(s.failed, Period{From: from, To: to})
-	s.faults = append(s.faults, c)
 }

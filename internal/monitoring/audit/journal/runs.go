@@ -19,6 +19,8 @@ type run struct {
 	states map[string][]finding  // by service; empty for a release that records none
 	lost   map[string]*probeLoss // the ongoing losses, by service
 
+	open map[string]outageRecord // the outages whose end it has not recorded, by service
+
 	node   string
 	misses []string // the peers that it has declared dead
 	stalls periods  // when its process did not run
@@ -31,6 +33,8 @@ type finding struct {
 	detail string
 	node   string // at which clients fail, if that is known
 
+	isAccounted bool // The node records the service's outages.
+
 	recorded     time.Time
 	outOfContact []string // the nodes whose evidence the finding lacks
 }
@@ -42,6 +46,9 @@ func (f *finding) fails() bool {
 // foundStates are the periods of the states that all nodes have recorded for one service.
 type foundStates struct {
 	served, failing, unknown []Period
+
+	accounted []Period // A node that records the outages has run.
+	unstable  []Period // Such a node has found the clients served, and then too many changes to record them.
 
 	ended      []sighting // the failures whose end is recorded; endAtFirstRecovery moves them to failing
 	recoveries []servedPeriod
@@ -66,6 +73,7 @@ func (l *ledger) trackRuns(r *Record) *run {
 	own := l.running[r.Node]
 	if own == nil || started {
 		own = &run{Period: Period{From: r.Time}, node: r.Node, states: map[string][]finding{}, lost: map[string]*probeLoss{}}
+		own.open = map[string]outageRecord{}
 		l.runs = append(l.runs, own)
 		l.running[r.Node] = own
 	}
@@ -101,12 +109,14 @@ func (n *run) trackState(r *Record, outOfContact []string) {
 	onset := cmp.Or(r.Onset, r.Time)
 	if previous := n.states[r.Service]; len(previous) > 0 {
 		last := &previous[len(previous)-1]
-		if last.found == r.What && last.detail == r.Detail && !onset.After(last.from) { // the node repeats its state
+		isSame := last.found == r.What && last.detail == r.Detail && last.isAccounted == r.RecordsOutages
+		if isSame && !onset.After(last.from) { // the node repeats its state
 			return
 		}
 		earliest = last.from
 	}
 	next := finding{from: times.Max(earliest, onset), found: r.What, detail: r.Detail, recorded: r.Time, outOfContact: outOfContact}
+	next.isAccounted = r.RecordsOutages
 	if node, named := strings.CutPrefix(r.Subject, r.Service+"@"); named {
 		next.node = node
 	}
@@ -154,8 +164,12 @@ func (l *ledger) closeRuns(knownUntil time.Time) coverage {
 		if len(n.states) > 0 {
 			withStates = append(withStates, n.Period)
 		}
+		for name := range n.open {
+			n.endOpenOutage(name, l.service(name), n.To)
+		}
 		for name, states := range n.states {
 			l.service(name).found.add(n, states)
+			l.service(name).found.addAccounted(n, states)
 		}
 	}
 	observed := union(all)

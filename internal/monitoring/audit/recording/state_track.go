@@ -33,6 +33,8 @@ type stateSample struct {
 	failsAt string    // the node at which clients fail, if that is a single one
 	onset   time.Time // when the state began; zero if the sample does not show it
 
+	recordsOutages bool // This node keeps an account of the service's downtime.
+
 	activeSince time.Time // zero unless this node announces the service
 	rank        int
 }
@@ -57,7 +59,7 @@ func (s *stateSample) event(now time.Time) control.Event {
 	}
 	return control.Event{
 		Time: now, Kind: "service", Subject: subject, Service: s.service, What: s.found, Code: control.CodeState,
-		Detail: s.summary, ServiceState: s.state, Onset: s.onset,
+		Detail: s.summary, ServiceState: s.state, Onset: s.onset, RecordsOutages: s.recordsOutages,
 	}
 }
 
@@ -89,11 +91,12 @@ func (t *stateTrack) observe(sample stateSample, now time.Time) bool {
 		}
 		t.recorded = stateSample{
 			service: sample.service, state: control.StateUnverified, found: control.FoundUnstable,
-			summary: "its state changed too often to record each change", onset: now,
+			summary: "its state changed too often to record each change", onset: now, recordsOutages: sample.recordsOutages,
 		}
 		return true
 	}
-	if sample.topic() == t.recorded.topic() || now.Sub(t.since) < t.timeToConfirm(&sample) {
+	isRecorded := sample.topic() == t.recorded.topic() && sample.recordsOutages == t.recorded.recordsOutages
+	if isRecorded || now.Sub(t.since) < t.timeToConfirm(&sample) {
 		return false
 	}
 	sample.onset = t.onsetOf(&sample)

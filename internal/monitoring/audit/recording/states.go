@@ -155,6 +155,7 @@ func sampleStates(s *report.Snapshot) []stateSample {
 		service := &s.Services[i]
 		a := s.Assess(service)
 		sample := stateSample{service: service.Model.Name, state: a.State, found: findingOf(a.Delivery), summary: a.Summary}
+		sample.recordsOutages = service.Downtime.IsKept
 		if nodes := (&control.Service{Evidence: a.Evidence}).FailingAt(); len(nodes) == 1 {
 			sample.failsAt = nodes[0]
 		}

@@ -153,8 +153,6 @@ func onHosts(change func(s *twoSites, h *sim.Host, fails bool), nodes ...string)
 }
 
 func TestReportAgreesWithTheClients(t *testing.T) {
-	proxy := func(s *twoSites, h *sim.Host, fails bool) { s.FailCheck(h, "s0", fails) }
-	port := func(s *twoSites, h *sim.Host, fails bool) { s.SetBlackHole(h, sim.HostDropsPort, fails) }
 	link := func(s *twoSites, h *sim.Host, fails bool) { s.SilenceLink(h, fails) }
 	power := func(s *twoSites, h *sim.Host, fails bool) {
 		if fails {
@@ -168,14 +166,14 @@ func TestReportAgreesWithTheClients(t *testing.T) {
 		options    string
 		everywhere bool // The outage lasts until the repair, so every node records it as a state.
 	}{
-		"dead proxy":            {onHosts(proxy, "a1"), "reflect bfd", false},
+		"dead proxy":            {onHosts(failProxy, "a1"), "reflect bfd", false},
 		"dead host":             {onHosts(power, "a1"), "reflect bfd", false},
 		"lost site":             {onHosts(power, "a1", "a2"), "reflect bfd", false},
 		"cut-off site":          {func(s *twoSites, fails bool) { s.CutUplink("a", fails) }, "reflect bfd", false},
 		"lost link":             {onHosts(link, "a1"), "reflect bfd", false},
 		"lost link without BFD": {onHosts(link, "a1"), "", false},
-		"every proxy is dead":   {onHosts(proxy, "a1", "a2", "b1", "b2"), "reflect bfd", true},
-		"every port is closed":  {onHosts(port, "a1", "a2", "b1", "b2"), "reflect bfd", true},
+		"every proxy is dead":   {onHosts(failProxy, "a1", "a2", "b1", "b2"), "reflect bfd", true},
+		"every port is closed":  {onHosts(dropPort, "a1", "a2", "b1", "b2"), "reflect bfd", true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			playTwoSites(t, c.options, func(s *twoSites) {
