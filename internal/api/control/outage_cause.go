@@ -1,5 +1,7 @@
 package control
 
+import "cmp"
+
 // OutageCause is the part of the deployment that has caused an outage. Each value leads an operator to another repair.
 type OutageCause string
 
@@ -19,4 +21,33 @@ type Blame struct {
 	Cause OutageCause `json:"cause,omitempty"`
 	Node  string      `json:"node,omitempty"` // empty if no single node is concerned
 	Site  string      `json:"site,omitempty"`
+}
+
+// Describe puts the cause into words, as a clause without a full stop. It returns "" if the cause is unknown.
+func (b Blame) Describe() string {
+	switch b.Cause {
+	case OutageOfProxy:
+		return "the proxy" + prefixed(" on ", b.Node) + " failed"
+	case OutageOfServers:
+		return "the servers" + cmp.Or(prefixed(" of site ", b.Site), prefixed(" behind ", b.Node)) + " failed"
+	case OutageOfFirewall:
+		return cmp.Or(b.Node, "a healthy node") + " had the route but let no client in, probably because of a firewall"
+	case OutageOfNode:
+		return cmp.Or(prefixed("node ", b.Node), "a node") + " was lost (its host, its link or rhid)"
+	case OutageOfSite:
+		return cmp.Or(prefixed("site ", b.Site), "a site") + " was lost or cut off"
+	case OutageOfRouters:
+		return "the routers" + prefixed(" of site ", b.Site) + " did not bring clients to " + cmp.Or(b.Node, "a healthy node")
+	case OutageOfDrain:
+		return "an operator drained " + cmp.Or(b.Node, prefixed("site ", b.Site), "the service")
+	}
+	return string(b.Cause) // A later release may know more causes.
+}
+
+// prefixed returns a name with the words that lead to it, or "" if there is no name.
+func prefixed(words, name string) string {
+	if name == "" {
+		return ""
+	}
+	return words + name
 }
