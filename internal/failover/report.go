@@ -127,9 +127,11 @@ func (s *service) keepsDowntime() bool { return !s.view.Remote && !s.view.DNSOnl
 // trackDowntime gives the account of downtime what this node has observed.
 func (s *service) trackDowntime(network *observed.Network) {
 	facts := downtime.Facts{
-		Observed: s.evidence.Facts(), Network: network,
+		Observed: s.evidence.Facts(), Network: network, OwnPaths: s.evidence.OwnPaths,
+		IsReturning:        s.contact.ReturnsUnheard(),
 		ProxyExited:        s.health.Exit != "",
 		LacksServers:       s.proxy.LacksActiveServers(),
+		OnBackups:          s.health.OnBackups(),
 		ClientsFailToo:     s.health.ClientsFailToo(),
 		Disconnected:       s.export.Disconnected(),
 		ReconnectedAt:      s.evidence.ReconnectedAt(),

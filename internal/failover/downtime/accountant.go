@@ -2,6 +2,7 @@ package downtime
 
 import (
 	"cmp"
+	"iter"
 	"slices"
 	"time"
 
@@ -24,13 +25,16 @@ import (
 type Facts struct {
 	Observed *observed.Facts
 	Network  *observed.Network
+	OwnPaths iter.Seq[cluster.Path]
 
 	// UnhealthySince is when this node's health checks began to fail, or its proxy exited. It is zero if the node is healthy.
 	UnhealthySince time.Time
 	ProxyExited    bool
 	LacksServers   bool // This node's proxy has marked its last active server down.
+	OnBackups      bool // It still has a backup server.
 	ClientsFailToo bool // Its last active servers have begun to fail their checks, and have failed a client too.
 	Disconnected   bool // This node has no BGP session and no OSPF neighbour.
+	IsReturning    bool // This node has only just regained contact with its peers.
 	ServesClients  bool // This node's clients are served or quiet, although probes are lost.
 	ClientsConnect bool // As before, and new connections prove it.
 
@@ -49,6 +53,10 @@ type Accountant struct {
 	countingSince    time.Time // as before, whether or not it counts towards the budget
 	startedAt        time.Time
 	announcedSince   time.Time // as of the previous evaluation
+	lastAnnounced    period    // the latest time in which this node announced
+	confirmedSince   time.Time // the start of a confirmed loss of probes
+	onBackupsSince   time.Time
+	clientsFailed    bool
 	hadFailed        bool
 	lastDeathAt      time.Time // when gossip last declared an announcer dead
 	lastHeartbeat    time.Time // of that node, until this one announces
@@ -89,11 +97,16 @@ func (s *Accountant) Update(v *view.Service, in *Facts) {
 	s.trackCutOff(v, in)
 	s.trackFailedCheck(v, in)
 	s.trackTakeover(v, in)
+	s.trackFailingClients(v)
+	s.trackConfirmedLoss(v, in)
 
 	v.TrackSince(&s.countingSince, s.lacksService(v, in, routes) || fails)
 	v.TrackSince(&s.failingSince, fails)
 	s.journal(v, in)
 	s.announcedSince = in.Observed.AnnouncingSince
+	if isAnnouncer {
+		s.lastAnnounced = period{s.announcedSince, v.Now}
+	}
 	s.updatedAt = v.Now
 	openSince := s.failingSince
 	if s.lossCounts(v) {
@@ -121,11 +134,14 @@ func (s *Accountant) journal(v *view.Service, in *Facts) {
 		s.account.count(period{v.Now, v.Now})
 	}
 	mayGrow := s.lossCounts(v)
-	if mayGrow || len(book.pending) > 0 {
+	if mayGrow || len(book.pending) > 0 || !s.confirmedSince.IsZero() {
 		book.hadRoute = book.hadRoute || !s.announcedSince.IsZero() || !in.Observed.AnnouncingSince.IsZero()
 		book.diagnosis.observe(v, in)
 	}
 	book.write(v, isOpen, mayGrow)
+	if !mayGrow && len(book.pending) == 0 && s.confirmedSince.IsZero() {
+		book.forgetSigns()
+	}
 }
 
 // addUnnoticed adds the beginning of this announcer's outage, which its health checks or its proxy's counters have found only now.
@@ -156,7 +172,7 @@ func (s *Accountant) Status() status.Downtime {
 type routes struct {
 	allAreUnhealthy bool // No node that clients may reach passes its health checks.
 	hasHealthyRoute bool // A live node that passes them has a route.
-	usesBackups     bool // A node that has a route has only backup servers left.
+	usesBackups     bool // A node that has a route would give way for its servers.
 	losesClients    bool // Clients fail behind the proxy of a node that has a route.
 	isDisturbed     bool // Some node reports trouble, which may be an outage.
 }

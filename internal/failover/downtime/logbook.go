@@ -19,6 +19,8 @@ const (
 	// A service may have recordBurst records at once, and then one in each recordCost. Its outages then share a record.
 	recordBurst = 120
 	recordCost  = 2 * time.Minute
+	// settleTime is how long such a service must keep working, or failing, to get a record sooner.
+	settleTime = 20 * time.Second
 	// maxPerRecord limits the size of such a record.
 	maxPerRecord = 256
 
@@ -55,8 +57,8 @@ func (b *logbook) note(p period) {
 // mayGrow says that a sign is still being measured, which may extend the last outage.
 func (b *logbook) write(v *view.Service, isOpen, mayGrow bool) {
 	b.recorded = slices.DeleteFunc(b.recorded, func(p period) bool { return v.Now.Sub(p.to) > timing.DowntimeWindow })
-	if affordableAt := b.paidAt.Add(-recordBurst * recordCost); len(b.pending) > 0 && v.Now.Before(affordableAt) {
-		v.WakeAt(affordableAt)
+	if due := b.nextRecordAt(isOpen); v.Now.Before(due) {
+		v.WakeAt(due)
 		return
 	}
 	switch last := len(b.pending) - 1; {
@@ -65,8 +67,23 @@ func (b *logbook) write(v *view.Service, isOpen, mayGrow bool) {
 		b.writeOpen(v, b.pending[0])
 	case !mayGrow:
 		b.writeEnded(v, last+1)
-		*b = logbook{recorded: b.recorded, paidAt: b.paidAt}
 	}
+}
+
+// forgetSigns ends the diagnosis, so that the next outage gets its own.
+func (b *logbook) forgetSigns() { *b = logbook{recorded: b.recorded, paidAt: b.paidAt} }
+
+// nextRecordAt returns when the pending outages may be recorded. An outage that the journal has as open must get its end at once.
+func (b *logbook) nextRecordAt(isOpen bool) time.Time {
+	if len(b.pending) == 0 || !b.openSince.IsZero() {
+		return time.Time{}
+	}
+	last := b.pending[len(b.pending)-1]
+	changedAt := last.to
+	if isOpen {
+		changedAt = last.from
+	}
+	return times.Min(b.paidAt.Add(-recordBurst*recordCost), changedAt.Add(settleTime))
 }
 
 // writeEnded writes one record for the first few of the pending outages.
@@ -107,6 +124,8 @@ func (b *logbook) writeOpen(v *view.Service, open period) {
 	due := open.from.Add(timing.LossNoticed)
 	if !b.openSince.IsZero() {
 		due = b.remindedAt.Add(min(max(b.remindedAt.Sub(open.from)/4, shortestReminder), longestReminder))
+	} else if b.paidAt.Sub(v.Now) > (recordBurst-1)*recordCost {
+		due = open.from.Add(settleTime)
 	}
 	if v.Now.Before(due) {
 		v.WakeAt(due)
@@ -119,7 +138,7 @@ func (b *logbook) writeOpen(v *view.Service, open period) {
 }
 
 func (b *logbook) record(v *view.Service, event control.Event) {
-	b.paidAt = times.Max(b.paidAt, v.Now).Add(recordCost)
+	b.paidAt = times.Min(times.Max(b.paidAt, v.Now), v.Now.Add(recordBurst*recordCost)).Add(recordCost)
 	event.Detail = b.why
 	event.Blame = b.diagnosis.result()
 	recordEvent(v, event)

@@ -27,8 +27,7 @@ func (s *Accountant) lacksService(v *view.Service, in *Facts, r routes) bool {
 	nobodyAnswers := !isCutOff && in.Observed.AllPaths((*observed.Path).RouteLost)
 	lacksRoute := r.allAreUnhealthy || (!r.hasHealthyRoute && (nobodyAnswers || v.DrainedEverywhere()))
 	if !in.Observed.FirstExportAt.IsZero() {
-		// The last backup server is often a page of apology, which passes every check and probe.
-		return lacksRoute || (r.usesBackups && !v.MayHaveActiveServers())
+		return s.hasOnlyBackups(v, in, r) || lacksRoute
 	}
 	// A new service has no route until its health checks pass and a session is up.
 	isOverdue := lacksRoute && !isCutOff && v.Elapsed(s.startedAt, timing.Ready)
@@ -36,6 +35,20 @@ func (s *Accountant) lacksService(v *view.Service, in *Facts, r routes) bool {
 		s.account.count(period{times.Max(s.startedAt, v.Now.Add(-timing.Ready)), v.Now})
 	}
 	return isOverdue
+}
+
+// hasOnlyBackups reports whether no node has an active server. The last backup is often a page of apology, which passes every check and
+// probe. A node tells its peers only when it gives way, so the outage has begun before.
+func (s *Accountant) hasOnlyBackups(v *view.Service, in *Facts, r routes) bool {
+	v.TrackSince(&s.onBackupsSince, in.OnBackups)
+	if !in.OnBackups || !r.usesBackups || v.MayHaveActiveServers() {
+		return false
+	}
+	if s.countingSince.IsZero() {
+		earliest := v.Now.Add(-timing.OnBackups - timing.SilentServerSpread)
+		s.account.count(period{times.Max(s.onBackupsSince, earliest).Add(-timing.ServerFailure), v.Now})
+	}
+	return true
 }
 
 // trackFailedCheck counts the time that this announcer's health checks have needed to find a fault. The node may withdraw at once.
@@ -70,6 +83,43 @@ func (s *Accountant) trackTakeover(v *view.Service, in *Facts) {
 		s.account.count(outage)
 	}
 	s.lastHeartbeat = time.Time{}
+}
+
+// trackFailingClients counts the time for which this announcer's clients had failed when it concluded that they do.
+func (s *Accountant) trackFailingClients(v *view.Service) {
+	var seconds float64
+	for _, e := range v.Reported(v.Node.Self()).Clients {
+		if e.Verdict == cluster.ClientsFailing && e.Completed == 0 {
+			seconds = max(seconds, e.Seconds)
+		}
+	}
+	if seconds > 0 && !s.clientsFailed && !s.lastAnnounced.from.IsZero() && v.Now.Sub(s.lastAnnounced.to) < timing.VerdictLag {
+		began := v.Now.Add(-time.Duration(seconds * float64(time.Second)))
+		s.account.count(period{times.Max(began, s.lastAnnounced.from), v.Now})
+	}
+	s.clientsFailed = seconds > 0
+}
+
+// trackConfirmedLoss counts a loss of probes that has lasted for loss_time, and that has ended before anything showed a filter against
+// probes. The evidence for the service's state may not have shown it, for example while the active node still served its own site.
+func (s *Accountant) trackConfirmedLoss(v *view.Service, in *Facts) {
+	var isLost, isConfirmed, isExplained bool
+	for path := range in.OwnPaths {
+		isLost = isLost || (!path.Filtered && (path.Lost() || path.Suspect))
+		isConfirmed = isConfirmed || (path.Confirmed && !path.Filtered && !path.SoleObserver)
+		isExplained = isExplained || path.Filtered || path.SoleObserver
+	}
+	switch {
+	case isExplained, in.OtherProgramServes, in.Disconnected, in.Observed.FirstExportAt.IsZero():
+		s.confirmedSince = time.Time{}
+	case isLost && isConfirmed && !in.IsReturning && s.confirmedSince.IsZero():
+		s.confirmedSince = times.Max(v.Now.Add(-lossTime(v)), s.loss.since)
+	case !isLost && !s.confirmedSince.IsZero():
+		if v.Now.Sub(s.confirmedSince) < timing.DowntimeBudget {
+			s.account.count(period{s.confirmedSince, v.Now})
+		}
+		s.confirmedSince = time.Time{}
+	}
 }
 
 // trackPause applies a time in which this node's process did not run. The node has seen nothing meanwhile, so no other sign covers it.

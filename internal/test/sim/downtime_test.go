@@ -68,3 +68,25 @@ func TestMoveThatCuresAFaultPagesNobody(t *testing.T) {
 		})
 	}
 }
+
+// The simulator's backup servers serve the clients, but no node can tell them from a page of apology.
+func TestReportHasTheTimeWithoutActiveServers(t *testing.T) {
+	const length = 75 * time.Second
+	if s := suffer(t, length, "lose-servers active all"); (s.Reported - length).Abs() > 2*time.Second {
+		t.Errorf("no node has had an active server for %v, and the report has %v", length, s.Reported)
+	}
+	if s := suffer(t, length, "lose-servers active a1,a2"); s.Reported > 2*time.Second {
+		t.Errorf("the other site has active servers, and the report has %v", s.Reported)
+	}
+}
+
+// The proxy may have stood still too, until the standby took over.
+func TestReportHasTheStartOfAnAnnouncersPause(t *testing.T) {
+	for node, want := range map[string]time.Duration{"a1": time.Second, "a2": 0} {
+		for _, length := range []string{"1500ms", "1m"} {
+			if s := suffer(t, 10*time.Second, "pause "+node, "wait "+length, "undo pause "+node); s.Reported != want {
+				t.Errorf("%s has paused for %s, and the report has %v, want %v", node, length, s.Reported, want)
+			}
+		}
+	}
+}

@@ -113,6 +113,9 @@ func (s *serviceLedger) blame(outages periods) {
 		records := s.records[sort.Search(len(s.records), func(i int) bool { return !s.records[i].From.Before(o.From) }):]
 		records = records[:sort.Search(len(records), func(i int) bool { return !records[i].From.Before(o.To) })]
 		o.Blame = chooseBlame(records)
+		if o.Blame.Cause == control.OutageOfSite { // The other records show only the loss of its active node.
+			o.Cause = o.Blame.Describe()
+		}
 	}
 }
 
