@@ -11,6 +11,7 @@ import (
 
 	"rhid/announce"
 	"rhid/checks"
+	"rhid/cluster"
 	"rhid/internal/api/control"
 	"rhid/services"
 )
@@ -95,9 +96,12 @@ func printExplanationTables(w page, e *control.Explanation, now time.Time) {
 	}
 	fmt.Fprintln(w)
 	tableOf(w, "NODE ROLE ORDER RANK WHY", e.Decision.Candidates, func(c services.Candidate) []string {
-		why := string(c.Reason.Code) + prefixed(": ", c.Reason.Evidence)
-		role := cmp.Or(string(s.Roles[c.Node]), c.Fitness.Describe())
-		return []string{c.Node, role, fmt.Sprint(c.Place + 1), rankOfRoute(&s, c.Node, e.Node), why + prefixed("; eligible when ", c.Remedy)}
+		why := string(c.Reason.Code) + prefixed(": ", c.Reason.Evidence) + prefixed("; eligible when ", c.Remedy)
+		role := exactRole(&s, &c)
+		if role == roleStopped {
+			why = string(c.Reason.Code) + "; " + stoppedNote
+		}
+		return []string{c.Node, string(role), fmt.Sprint(c.Place + 1), rankOfRoute(&s, c.Node, e.Node), why}
 	})
 	fmt.Fprintln(w)
 	tableOf(w, "CHECK STATE SINCE FAILED/RUN TOOK WHY", e.Checks, func(c checks.Status) []string {
@@ -109,7 +113,7 @@ func printExplanationTables(w page, e *control.Explanation, now time.Time) {
 	fmt.Fprintln(w)
 	printLinks(w, e.Links, now)
 	printEvidence(w, &s)
-	printStandbys(w, &control.Status{Services: []control.Service{s}}, true)
+	printStandbys(w, statusOfExplained(e), true)
 	printPaths(w, []control.Service{s}, true)
 	printClients(w, []control.Service{s}, true)
 	printAttempts(w, &s, now)
@@ -117,6 +121,22 @@ func printExplanationTables(w page, e *control.Explanation, now time.Time) {
 	printHandovers(w, []control.Service{s}, true, now)
 	printConnections(w, []control.Service{s}, true)
 	printRoutes(w, control.Status{Services: []control.Service{s}}, true, now)
+}
+
+// statusOfExplained returns what an explanation tells about the standbys, in the form in which rhid status counts them.
+func statusOfExplained(e *control.Explanation) *control.Status {
+	status := &control.Status{Services: []control.Service{e.Service}, Alarms: e.Alarms, Cluster: &control.Cluster{}}
+	for i := range e.Decision.Candidates {
+		c := &e.Decision.Candidates[i]
+		node := control.Node{Name: c.Node, Liveness: string(cluster.Alive)}
+		if role := exactRole(&e.Service, c); role == roleStopped || role == roleStopping {
+			node.Liveness = string(cluster.Left)
+		} else if c.Reason.Code == services.CodeNodeAbsent {
+			node.Liveness = string(cluster.Dead)
+		}
+		status.Cluster.Nodes = append(status.Cluster.Nodes, node)
+	}
+	return status
 }
 
 // describeState returns a sentence that says whether clients are served, and by which nodes.

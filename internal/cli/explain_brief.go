@@ -37,7 +37,7 @@ func describeChoice(e *control.Explanation) string {
 	}
 	isPinned := func(c services.Candidate) bool { return c.Chosen && c.Holds && c.Reason.Code == services.CodePinned }
 	mainNode := candidates[i].Node
-	switch role := e.Service.Roles[mainNode]; {
+	switch role := exactRole(&e.Service, &candidates[i]); {
 	case slices.ContainsFunc(candidates, isPinned):
 		return "an operator override keeps it there; see rhid status"
 	case role == control.RoleActive && len(e.Service.Holders) == 1:
@@ -126,7 +126,10 @@ func (b *briefing) printNodes() {
 // describeNode returns a node's role, and the reason for it unless an alarm has given that.
 func (b *briefing) describeNode(c *services.Candidate) string {
 	s := &b.Service
-	role := cmp.Or(string(s.Roles[c.Node]), c.Fitness.Describe())
+	role := string(exactRole(s, c))
+	if role == string(roleStopped) {
+		return role + "; " + stoppedNote
+	}
 	hasAlarm := slices.ContainsFunc(b.Alarms, func(a control.Alarm) bool {
 		return a.AffectedNode == c.Node && (a.Code == control.AlarmSteppedDown || a.Code == control.AlarmCannotServe)
 	})
@@ -164,10 +167,8 @@ func describeReason(c *services.Candidate) string {
 		return "rhid undrain ends the drain"
 	case code == services.CodeDrill:
 		return "a drill simulates its failure"
-	case code == services.CodeFailback:
+	case code == services.CodeFailback, code == services.CodeDamped:
 		return finding + "; rhid failback ends the hold-down"
-	case code == services.CodeDamped:
-		return finding
 	default:
 		return finding + prefixed("; eligible when ", c.Remedy)
 	}

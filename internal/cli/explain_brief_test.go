@@ -106,7 +106,7 @@ func TestRewordingKeepsTheFactsOfExplain(t *testing.T) {
 
 func TestReasonOfAnOlderReleaseIsShownWhole(t *testing.T) {
 	c := services.Candidate{Reason: services.Reason{Code: services.CodeDamped, Evidence: "check one is up; flapping"}}
-	if got := describeReason(&c); got != c.Reason.Evidence {
+	if got := describeReason(&c); got != c.Reason.Evidence+"; rhid failback ends the hold-down" {
 		t.Errorf("got %q", got)
 	}
 }

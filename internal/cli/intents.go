@@ -88,6 +88,7 @@ func (a *overrideFlags) send(cmd *cobra.Command, i control.Intent, report *Comma
 	}
 	if a.wait == 0 {
 		report.Obstacles = w.warnOfObstacles(cmd)
+		w.warnOfSkippedNodes(cmd)
 		return nil
 	}
 	report.Result, err = a.awaitEffect(cmd, &w)
@@ -106,6 +107,7 @@ func (a *overrideFlags) awaitEffect(cmd *cobra.Command, w *waiter) (string, erro
 		failure = ": not safe to stop"
 	}
 	result, err := w.wait(cmd, a.wait, w.subject+failure)
+	w.warnOfSkippedNodes(cmd)
 	if err == nil && w.drain {
 		err = w.finishDrain(cmd, a.waitConnections)
 	}

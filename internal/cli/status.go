@@ -14,6 +14,7 @@ import (
 	"rhid/internal/api/control"
 	"rhid/internal/api/controlhttp"
 	"rhid/internal/sys/prose"
+	"rhid/services"
 )
 
 func newStatusCmd() *cobra.Command {
@@ -151,6 +152,9 @@ func printNetwork(p page, s control.Status, parts []string, now time.Time) {
 	if show("standbys") {
 		printStandbys(p, &s, !all)
 	}
+	if show("services") {
+		printLongHoldDowns(p, &s)
+	}
 	if !all && show("standbys") && !slices.ContainsFunc(s.Services, func(s control.Service) bool { return isProbed(&s) }) {
 		p.say("no standby is tested: the file has none, or cluster.standby_probes is off")
 	}
@@ -280,21 +284,22 @@ func serviceRow(p page, s *control.Status, svc *control.Service) []string {
 	row := []string{svc.Name, cmp.Or(string(svc.State), "-"), holderNames(svc.Holders)}
 	switch {
 	case p.wide():
-		return append(row, roleHere(svc, s.Node), prose.Join("; ", svc.Summary, string(svc.Reason.Code)+": "+svc.Reason.Evidence))
+		return append(row, roleHere(s, svc), prose.Join("; ", svc.Summary, string(svc.Reason.Code)+": "+svc.Reason.Evidence))
 	case s.Shadow != nil:
-		return append(row, roleHere(svc, s.Node), svc.Summary)
+		return append(row, roleHere(s, svc), svc.Summary)
 	default:
-		return append(row, cmp.Or(svc.Summary, describeUnusualRole(s.Node, svc)))
+		return append(row, cmp.Or(svc.Summary, describeUnusualRole(s, svc)))
 	}
 }
 
 // describeUnusualRole returns a note on this node's role, or "" if it is active or a standby. A hold-down matters only to a service that
 // will return to this node.
-func describeUnusualRole(node string, svc *control.Service) string {
-	switch role := svc.Roles[node]; role {
+func describeUnusualRole(s *control.Status, svc *control.Service) string {
+	node := s.Node
+	switch role := ownRole(s, svc); role {
 	case control.RoleFailed:
 		return node + " cannot serve it"
-	case control.RoleDrained, control.RoleHandingOver:
+	case control.RoleDrained, control.RoleHandingOver, roleStopping, roleMaintenance:
 		return node + " is " + string(role)
 	case control.RoleHeldDown:
 		if svc.Election == nil || svc.Election.Returning[node] != "" {
@@ -306,11 +311,25 @@ func describeUnusualRole(node string, svc *control.Service) string {
 }
 
 // roleHere returns this node's role in a service, or its verdict if the daemon is too old to report roles.
-func roleHere(s *control.Service, node string) string {
-	if s.Remote {
+func roleHere(s *control.Status, svc *control.Service) string {
+	if svc.Remote {
 		return "-"
 	}
-	return cmp.Or(string(s.Roles[node]), s.Verdict.String())
+	return cmp.Or(string(ownRole(s, svc)), svc.Verdict.String())
+}
+
+// ownRole is exactRole for the node that has answered.
+func ownRole(s *control.Status, svc *control.Service) control.Role {
+	switch role := svc.Roles[s.Node]; {
+	case role != control.RoleDrained && role != control.RoleFailed:
+		return role
+	case svc.Maintenance:
+		return roleMaintenance
+	case svc.Reason.Code == services.CodeStopping:
+		return roleStopping
+	default:
+		return role
+	}
 }
 
 // stateWithFlags appends the degraded and maintenance flags to a state.

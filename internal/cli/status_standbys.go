@@ -46,24 +46,34 @@ func isProbed(s *control.Service) bool { return s.StandbysProbed }
 
 func countStandbys(status *control.Status, includes func(*control.Service) bool) (c standbyCount) {
 	nodes := newStandbyNodes(status)
+	var failedElsewhere []standby // of the services that are not included
 	for i := range status.Services {
 		s := &status.Services[i]
-		if !includes(s) {
-			continue
-		}
 		ready := 0
+		possible := s.StandbysConfigured
 		for _, node := range slices.Sorted(maps.Keys(s.Roles)) {
 			found := nodes.readiness(s, node)
-			if found.State == "" {
-				continue
+			cannotServe := nodes.alarms[[2]string{s.Name, node}] != ""
+			if cannotServe { // It costs a standby even before its successor announces.
+				possible--
 			}
-			c.all = append(c.all, standby{found, s.Name})
 			if found.State == control.StandbyReady {
 				ready++
 			}
+			if includes(s) && found.State != "" {
+				c.all = append(c.all, standby{found, s.Name})
+			} else if cannotServe {
+				failedElsewhere = append(failedElsewhere, standby{found, s.Name})
+			}
 		}
-		c.configured += s.StandbysConfigured
-		c.ready += min(ready, s.StandbysConfigured)
+		if includes(s) {
+			c.configured += s.StandbysConfigured
+			c.ready += max(0, min(ready, possible))
+		}
+	}
+	if c.configured > 0 { // The count must not look complete while any node cannot serve.
+		c.configured += len(failedElsewhere)
+		c.all = append(c.all, failedElsewhere...)
 	}
 	return c
 }
@@ -72,10 +82,23 @@ func countStandbys(status *control.Status, includes func(*control.Service) bool)
 type standbyNodes struct {
 	liveness  map[string]cluster.Liveness
 	obstacles map[[2]string]string // by service and node
+	alarms    map[[2]string]string // likewise, the details of the alarm cannot-serve
+	heldDown  map[[2]string]string // likewise
 }
 
 func newStandbyNodes(status *control.Status) standbyNodes {
-	nodes := standbyNodes{liveness: map[string]cluster.Liveness{}, obstacles: map[[2]string]string{}}
+	nodes := standbyNodes{
+		liveness: map[string]cluster.Liveness{}, obstacles: map[[2]string]string{},
+		alarms: map[[2]string]string{}, heldDown: map[[2]string]string{},
+	}
+	for i := range status.Alarms {
+		if a := &status.Alarms[i]; a.Code == control.AlarmCannotServe {
+			nodes.alarms[[2]string{a.Service, a.AffectedNode}] = cmp.Or(a.Detail, a.Code)
+		}
+	}
+	for _, o := range status.HeldDown {
+		nodes.heldDown[[2]string{o.Service, o.Node}] = o.Reason.Evidence
+	}
 	for _, n := range clusterOf(status).Nodes {
 		nodes.liveness[n.Name] = cluster.Liveness(n.Liveness)
 	}
@@ -90,15 +113,16 @@ func (n standbyNodes) readiness(s *control.Service, node string) control.Readine
 	is := func(state control.ReadinessState, detail string) control.Readiness {
 		return control.Readiness{Node: node, State: state, Detail: detail}
 	}
-	probed := is(control.StandbyUntested, "no standby probe tests it")
-	if i := slices.IndexFunc(s.Readiness, func(r control.Readiness) bool { return r.Node == node }); i >= 0 {
-		probed = s.Readiness[i]
-	}
+	probed := n.probed(s, node)
 	role := s.Roles[node]
 	liveness := cmp.Or(n.liveness[node], cluster.Alive)
-	obstacle := n.obstacles[[2]string{s.Name, node}]
+	key := [2]string{s.Name, node}
+	obstacle := n.obstacles[key]
 	isElected := s.Election == nil || slices.Contains(s.Election.Elected, node)
 	switch {
+	case n.alarms[key] != "" && probed.State != control.StandbyBlocked:
+		// Its role may not show that: a node whose route was not advertised is elected again, or held down, until it has retried.
+		return is(standbyFailed, cmp.Or(obstacle, n.alarms[key]))
 	case role == control.RoleActive && s.Shift.Splits() && s.Shift.To == node:
 		return is(control.StandbyReady, "it already has a share of the clients")
 	case role == control.RoleActive && isElected:
@@ -118,6 +142,16 @@ func (n standbyNodes) readiness(s *control.Service, node string) control.Readine
 	default:
 		return probed
 	}
+}
+
+// probed returns what the standby probes show about a node, and adds why it comes last, if it does.
+func (n standbyNodes) probed(s *control.Service, node string) control.Readiness {
+	probed := control.Readiness{Node: node, State: control.StandbyUntested, Detail: "no standby probe tests it"}
+	if i := slices.IndexFunc(s.Readiness, func(r control.Readiness) bool { return r.Node == node }); i >= 0 {
+		probed = s.Readiness[i]
+	}
+	probed.Detail = prose.Join("; ", probed.Detail, prefixed("held down: ", n.heldDown[[2]string{s.Name, node}]))
+	return probed
 }
 
 // String gives the count, and names the nodes that are not ready.

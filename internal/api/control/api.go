@@ -107,6 +107,7 @@ type Status struct {
 	Groups []Group `json:"groups,omitempty"` // configured groups of services
 
 	Obstacles []Obstacle `json:"obstacles,omitempty"` // why nodes could not take a service over
+	HeldDown  []Obstacle `json:"held_down,omitempty"` // why nodes that could take over come last, for longer than failback.delay
 
 	DNS *DNS `json:"dns,omitempty"` // with a dns section
 

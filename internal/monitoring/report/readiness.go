@@ -99,6 +99,25 @@ func stateOfTest(test cluster.PortTest) (state control.ReadinessState, reason st
 // standsBy reports that the election counts on a node to take over.
 func standsBy(c services.Candidate) bool { return c.Alive && !c.Chosen && c.Fitness >= services.Trial }
 
+// heldDown lists the standbys that take over only if no other can. It leaves out a hold-down that soon ends by itself, and a
+// blocked standby, which is an obstacle.
+func heldDown(r *Service) (all []control.Obstacle) {
+	for i := range r.Plan.Candidates {
+		c := &r.Plan.Candidates[i]
+		if !standsBy(*c) || c.Fitness != services.Trial || c.Reason.Code == services.CodeBlocked {
+			continue
+		}
+		replacesIt := func(other services.Candidate) bool { return other.Chosen && other.Place > c.Place }
+		isPreferred := slices.ContainsFunc(r.Plan.Candidates, replacesIt)
+		awaitsOperator := isPreferred && r.Model.Rules.Failback == services.FailbackManual
+		if c.Reason.Code != services.CodeFailback || awaitsOperator {
+			why := services.Reason{Code: c.Reason.Code, Evidence: c.Reason.Briefly()}
+			all = append(all, control.Obstacle{Service: r.Model.Name, Node: c.Node, Reason: why, Preferred: isPreferred})
+		}
+	}
+	return all
+}
+
 // hasOnlyBlockedStandbys reports that a service has standbys, and that each of them is blocked.
 func (s *Snapshot) hasOnlyBlockedStandbys(r *Service) (found bool) {
 	for n := range s.liveNodes {

@@ -43,6 +43,7 @@ func (s *Snapshot) ownStatus() control.Status {
 		name := s.Services[i].Model.Name
 		out.Services = append(out.Services, s.service(&s.Services[i], vips[name]))
 		out.Obstacles = append(out.Obstacles, s.obstacles(&s.Services[i])...)
+		out.HeldDown = append(out.HeldDown, heldDown(&s.Services[i])...)
 		delete(vips, name)
 	}
 	for name, left := range vips { // no longer configured, still being withdrawn
