@@ -62,6 +62,9 @@ func Run(build Build, args []string, stdout, stderr io.Writer) int {
 		return 0
 	}
 	if !parsed || errors.As(err, new(usageError)) {
+		if asksForNagios(cmd, args) {
+			return unknownResult(err).print(stdout)
+		}
 		fmt.Fprintf(stderr, "rhid: %v\nusage: %s\n", err, cmd.UseLine())
 		return exitUsage
 	}

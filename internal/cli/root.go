@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -71,16 +72,19 @@ func client(cmd *cobra.Command) *controlhttp.Client {
 	return controlhttp.NewClient(cmd.Flag("socket").Value.String())
 }
 
-// withOutputFlag adds --output; see newPage.
-func withOutputFlag(cmd *cobra.Command) *cobra.Command {
-	output := cmd.Flags().StringP("output", "o", "table", "table, wide or json")
+// withOutputFlag adds --output; see newPage. ownFormats are those that the command implements itself.
+func withOutputFlag(cmd *cobra.Command, ownFormats ...string) *cobra.Command {
+	formats := append(outputs(), ownFormats...)
+	last := len(formats) - 1
+	choice := strings.Join(formats[:last], ", ") + " or " + formats[last]
+	output := cmd.Flags().StringP("output", "o", "table", choice)
 	cmd.PreRunE = func(*cobra.Command, []string) error {
-		if !slices.Contains(outputs(), *output) {
-			return usagef("-o %s: must be table, wide or json", *output)
+		if !slices.Contains(formats, *output) {
+			return usagef("-o %s: must be %s", *output, choice)
 		}
 		return nil
 	}
-	must(cmd.RegisterFlagCompletionFunc("output", cobra.FixedCompletions(outputs(), cobra.ShellCompDirectiveNoFileComp)))
+	must(cmd.RegisterFlagCompletionFunc("output", cobra.FixedCompletions(formats, cobra.ShellCompDirectiveNoFileComp)))
 	return cmd
 }
 

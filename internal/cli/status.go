@@ -32,6 +32,9 @@ section to see all of it. The exit status is 1 when any node has an alarm.
 -o wide has more columns. THIS-NODE is the role of the node that you asked, and
 TAKEN-OVER counts the services that a node announces without being their main node.
 
+-o nagios makes the command a monitoring plugin. Its exit status is then 0 (OK),
+1 (WARNING) for an alarm, 2 (CRITICAL) for one that pages, or 3 (UNKNOWN).
+
 "paths" shows which node each site's path probes reach for each VIP, and the
 unfinished handovers. A service is "unverified" while neither a probe nor a client shows
 that each of its ports works; its note says what is missing.
@@ -52,6 +55,9 @@ In shadow mode, "services" compares each election with the real active node.`,
 		Args:      cobra.MatchAll(cobra.MaximumNArgs(1), cobra.OnlyValidArgs),
 		ValidArgs: []string{"services", "servers", "standbys", "routes", "paths", "neighbours", "nodes", "names"},
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if cmd.Flag("output").Value.String() == outputNagios {
+				return runStatusAsPlugin(cmd, args)
+			}
 			if slices.Contains(args, "servers") || wanted.isSet() {
 				return runStatusServers(cmd, args, wait, &wanted)
 			}
@@ -71,7 +77,7 @@ In shadow mode, "services" compares each election with the real active node.`,
 			}
 			return show(cmd, s, len(s.Alarms) > 0, func(p page) { printStatus(p, s, args, time.Now()) })
 		},
-	}))
+	}, outputNagios))
 	cmd.Flags().BoolVarP(&watch, "watch", "w", false, "refresh every second, until interrupted; with -o json, print one object each time")
 	cmd.Flags().DurationVar(&wait, "wait", 0, "with standbys or servers: wait this long until they are ready, or exit with status 1")
 	cmd.Flags().StringArrayVar(&wanted.empty, "empty", nil, "with servers and --wait: wait until this `server` has no connections")

@@ -19,6 +19,9 @@ type Alarm struct {
 	Detail  string    `json:"detail"`
 	Drill   bool      `json:"drill,omitempty"` // caused by a drill alone
 
+	// Onset is when the fault behind a critical alarm began, if a failover may still end it. Only a Status has it.
+	Onset time.Time `json:"onset,omitzero"`
+
 	AlarmFields
 
 	// LinkAlarms sets the remaining fields.

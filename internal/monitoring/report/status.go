@@ -19,6 +19,11 @@ func Status(s *Snapshot) control.Status {
 	status := s.ownStatus()
 	status.Alarms = append(status.Alarms, s.PeerAlarms...)
 	control.LinkAlarms(status.Alarms, status.Node)
+	for i := range status.Alarms {
+		if a := &status.Alarms[i]; a.Severity == control.Critical {
+			a.Onset = s.Onset(a)
+		}
+	}
 	return status
 }
 
