@@ -36,9 +36,12 @@ func (s *stage) servePage(listener net.Listener) error {
 		address = s.hosts[observer].Address
 	}
 	dialObserver := func(ctx context.Context, _, _ string) (conn net.Conn, err error) {
-		err = s.network.onHost(observer, func() error {
-			conn, err = dial(ctx, address, s.layout.WebPort)
-			return err
+		// The demo prints the page's address before the observer has started, so an early request waits for it.
+		err = await(ctx, func() error {
+			return s.network.onHost(observer, func() error {
+				conn, err = dial(ctx, address, s.layout.WebPort)
+				return err
+			})
 		})
 		return conn, err
 	}
