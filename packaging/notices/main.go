@@ -1,4 +1,4 @@
-// Command notices prints the licence texts of the Go standard library and of every module in a binary.
+// Command notices prints the licence texts of the Go standard library and of every module and embedded library in a binary.
 // It reads the output of "go list -deps -json PACKAGE", and fails if a module has no licence file.
 //
 //	go list -deps -json ./cmd/rhid | go run ./packaging/notices "$(go env GOROOT)" "$(go env GOVERSION)"
@@ -38,6 +38,7 @@ type listedPackage struct {
 	ImportPath, Dir string
 	Standard        bool
 	Module          *listedModule
+	EmbedFiles      []string
 }
 
 type listedModule struct {
@@ -111,6 +112,7 @@ func readComponents(list io.Reader, goRoot, goVersion string) (map[string]*compo
 				return nil, fmt.Errorf("package %s is in no module", p.ImportPath)
 			}
 			if m.Main {
+				addEmbedded(components, &p)
 				continue
 			}
 			name = m.Path
@@ -132,6 +134,16 @@ func readComponents(list io.Reader, goRoot, goVersion string) (map[string]*compo
 		return nil, errors.New("the package list names no dependency")
 	}
 	return components, nil
+}
+
+// addEmbedded adds each embedded directory that has a file LICENSE, such as that of a JavaScript library. Its name is its title.
+func addEmbedded(components map[string]*component, p *listedPackage) {
+	for _, file := range p.EmbedFiles {
+		if dir := filepath.Dir(file); dir != "." && filepath.Base(file) == "LICENSE" {
+			title := filepath.Base(dir)
+			components[title] = &component{title: title, root: filepath.Join(p.Dir, dir), dirs: map[string]bool{".": true}}
+		}
+	}
 }
 
 func (m *listedModule) title() string {

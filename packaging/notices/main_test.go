@@ -61,6 +61,10 @@ func TestNotices(t *testing.T) {
 			},
 		},
 		{
+			"an embedded library", `{"Dir": "ROOT/rhid", "Module": {"Main": true}, "EmbedFiles": ["page.js", "static/lib-1.0/LICENSE"]}`,
+			"rhid/page.js rhid/static/lib-1.0/LICENSE", []string{"lib-1.0", "text of rhid/static/lib-1.0/LICENSE"},
+		},
+		{
 			"notices but no source files", a,
 			"a/LICENSE-APACHE-2.0.txt a/Licence.md a/NOTICE.txt a/license.go a/notice_response.go a/README.md",
 			[]string{"a v1.0.0", "text of a/LICENSE-APACHE-2.0.txt", "text of a/Licence.md", "text of a/NOTICE.txt"},
