@@ -53,6 +53,9 @@ type Router struct {
 // Up reports whether routes can be advertised to r.
 func (r *Router) Up() bool { return r.State == "" || r.State == Established }
 
+// Routes counts the routes that the node has sent to r. Many routers never report whether they accept one.
+func (r *Router) Routes() int { return r.Accepted + r.Sent + r.Refused }
+
 // LacksBFD reports whether BFD is configured, and its session is not up.
 func (r *Router) LacksBFD() bool { return r.BFD != "" && r.BFD != bfd.Up.String() }
 

@@ -298,7 +298,7 @@ func (s *Snapshot) hasLeft(node string) bool {
 
 func roleOf(c *services.Candidate, active, announces, stopped bool) control.Role {
 	switch {
-	case stopped:
+	case stopped, c.Alive && c.Fitness == services.Out && c.Reason.Code == services.CodeDrained:
 		return control.RoleDrained
 	case !c.Alive && c.Chosen: // the routers still have its route
 		return control.RoleActive

@@ -150,6 +150,7 @@ func Everything(s *Snapshot) (control.Status, []control.Explanation) {
 	all := make([]control.Explanation, len(s.Services))
 	for i := range s.Services {
 		all[i] = s.explain(&s.Services[i], st.Services[i])
+		s.explainStops(&all[i])
 	}
 	return st, all
 }

@@ -7,6 +7,7 @@ import (
 
 	"rhid/internal/api/alarm"
 	"rhid/internal/api/control"
+	"rhid/internal/monitoring/report"
 )
 
 // alarmLine is one line of the alarm list: an alarm with its repeats on other nodes, and for other services, routers or servers.
@@ -53,7 +54,7 @@ func (v *view) groupAlarms() {
 	alarms := v.clusterAlarms()
 	raised := rankFaults(alarms, v.Node)
 	v.faults = raised
-	if signs := v.signs(alarms); signs != nil {
+	if signs := v.tables().Signs(alarms); signs != nil {
 		v.faults = rankFaults(slices.Concat(alarms, signs), v.Node)
 	}
 	v.Raised = len(raised)
@@ -71,6 +72,18 @@ func (v *view) groupAlarms() {
 		}
 		v.Alarms[at].Alarms = append(v.Alarms[at].Alarms, line)
 	}
+}
+
+// tables returns the parts of the page in which the report looks for faults that have no alarm.
+func (v *view) tables() *report.Tables {
+	t := &report.Tables{Now: v.Now, Status: &v.Status, Explained: v.explained, Servers: v.allServers, Early: v.early}
+	for i := range v.Hosts {
+		t.Nodes = append(t.Nodes, v.Hosts[i].Node)
+	}
+	for _, h := range v.Reports {
+		t.Reports = append(t.Reports, report.NodeReport{Local: h.Local, Node: h.Node})
+	}
+	return t
 }
 
 // rankFaults returns the faults behind some alarms, the most urgent first.
@@ -109,7 +122,7 @@ func impactOf(f *control.Fault) (worst alarm.Condition) {
 
 // movesServices reports whether the services of a node move to another for an alarm or a sign.
 func movesServices(code string) bool {
-	return alarm.CausesFailover(code) || code == signNodeStopped || code == signNodeStopping
+	return alarm.CausesFailover(code) || code == report.SignNodeStopped || code == report.SignNodeStopping
 }
 
 // Sites returns the sites that the alarm says are lost.
@@ -174,7 +187,7 @@ func (v *view) clusterAlarms() []control.Alarm {
 			all = append(all, a)
 		}
 	}
-	return all
+	return v.withoutEndedOutages(all)
 }
 
 // advise returns the catalogue's advice for an alarm in one language.

@@ -29,6 +29,7 @@ func (v *view) blindTime(recorded []control.Event) (blind journal.Period, exists
 
 // distrustBlindTime removes the outages of the blind time from the summary, and marks that time as unknown. Without the records of
 // the node that took a service over, a handover would look like an outage that lasts until the service returns.
+// An outage whose cause a node has recorded is certain, and stays.
 func (v *view) distrustBlindTime(recorded []control.Event) {
 	blind, exists := v.blindTime(recorded)
 	if !exists || len(recorded) == 0 {
@@ -38,7 +39,7 @@ func (v *view) distrustBlindTime(recorded []control.Event) {
 	for _, o := range v.summary.Outages {
 		end := outageRow{Outage: &o}.period().To
 		switch {
-		case !o.LastGood.After(blind.From) || o.LastGood.After(blind.To):
+		case o.Blame.Cause != "" || !o.LastGood.After(blind.From) || o.LastGood.After(blind.To):
 			outages = append(outages, o)
 		case end.After(v.Started): // Only the rest of it is known, so it has lasted at least that long.
 			o.LastGood = v.Started

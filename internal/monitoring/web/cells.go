@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -8,13 +9,6 @@ import (
 	"rhid/internal/api/control"
 	"rhid/internal/monitoring/report"
 	"rhid/services"
-)
-
-// The page tells these roles apart. The API has them as drained or failed.
-const (
-	roleStopped     control.Role = "stopped"
-	roleStopping    control.Role = "stopping"
-	roleMaintenance control.Role = "maintenance"
 )
 
 // cell shows a node's role for a service.
@@ -50,7 +44,7 @@ func (c cell) Label() string {
 	switch {
 	case c.Clients.Fails() && c.Word == "holder":
 		return "role." + string(control.RoleActive)
-	case c.Role != "" && c.Word != "no router":
+	case c.Role != "":
 		return "role." + string(c.Role)
 	default:
 		return "state." + c.Word
@@ -69,26 +63,7 @@ func (v *view) cells(e *control.Explanation, perSite bool) []cell {
 	markHolders(at, &e.Service)
 	markClients(at, &e.Service)
 	markReadiness(at, &e.Service)
-	for i := range out {
-		out[i].Role = exactRole(&out[i])
-	}
 	return out
-}
-
-// exactRole returns the role of a cell's node. It calls a node drained only if an operator has drained it.
-func exactRole(c *cell) control.Role {
-	switch {
-	case c.Role != control.RoleDrained && c.Role != control.RoleFailed:
-		return c.Role
-	case c.Reason == codeStopped:
-		return roleStopped
-	case c.Reason == services.CodeStopping:
-		return roleStopping
-	case c.Reason == services.CodeMaintenance:
-		return roleMaintenance
-	default:
-		return c.Role
-	}
 }
 
 // markReadiness shows the verdicts of the standby probes. A standby that would not accept clients is not promised to take over.
@@ -96,7 +71,7 @@ func markReadiness(at map[string]*cell, s *control.Service) {
 	for i := range s.Readiness {
 		r := &s.Readiness[i]
 		c := at[r.Node]
-		if c == nil || c.Role == control.RoleFailed || (c.Role == control.RoleDrained && r.State == control.StandbyReady) {
+		if c == nil || s.Roles[r.Node] == control.RoleFailed || (s.Roles[r.Node] == control.RoleDrained && r.State == control.StandbyReady) {
 			continue // Its ports may be open, but it is no ready standby.
 		}
 		c.Readiness = r
@@ -120,7 +95,7 @@ func markCandidates(at map[string]*cell, e *control.Explanation, perSite bool) {
 		}
 		to.Why = string(c.Reason.Code) + ": " + c.Reason.Evidence
 		to.Reason = c.Reason.Code
-		to.Role = e.Service.Roles[c.Node]
+		to.Role = report.ExactRole(&e.Service, c)
 		to.Place = c.Place + 1
 		site := ""
 		if perSite {
@@ -131,6 +106,8 @@ func markCandidates(at map[string]*cell, e *control.Explanation, perSite bool) {
 			to.Word = "absent"
 		case c.Chosen:
 			to.Word = "taking over"
+		case to.Role == control.RoleDrained:
+			to.Word = services.Drained.String()
 		case c.Fitness >= services.Trial && !next[site]:
 			to.Word = "next"
 			next[site] = true
@@ -149,7 +126,7 @@ func markHolders(at map[string]*cell, s *control.Service) {
 		}
 		switch {
 		case !h.Reached():
-			to.Word = "no router"
+			to.Word = string(cmp.Or(to.Role, report.RoleNoRouter))
 		case to.Word == "taking over", isOnlyHolder(s, h.Node):
 			to.Word = "holder"
 			to.Share = h.Share

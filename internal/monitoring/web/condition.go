@@ -5,6 +5,7 @@ import (
 
 	"rhid/internal/api/alarm"
 	"rhid/internal/api/control"
+	"rhid/internal/monitoring/report"
 )
 
 // assessServices returns the condition of each service that has an alarm, is down or is degraded, and sets the headline.
@@ -52,6 +53,12 @@ func conditionOf(s *control.Service, ofAlarms alarm.Condition) alarm.Condition {
 // Total reports whether every service is down.
 func (v *view) Total() bool {
 	return v.Worst == alarm.Outage && !v.namesInHeadline && len(v.Affected) == len(v.Status.Services)
+}
+
+// OnlyDrained reports whether the worst condition is an outage that an operator has asked for, of each service that has it.
+func (v *view) OnlyDrained() bool {
+	hasFailed := func(s control.Service) bool { return slices.Contains(v.Affected, s.Name) && !report.IsDrained(&s) }
+	return v.Worst == alarm.Outage && !v.namesInHeadline && !slices.ContainsFunc(v.Status.Services, hasFailed)
 }
 
 // assessNames puts the DNS names that are down in the headline, unless the headline already reports a service's outage.

@@ -51,7 +51,8 @@ type alarmChange struct{ code, subject, what string }
 type happening struct {
 	kind, what, code, detail string
 	cause                    alarm.Cause
-	from, to                 string // the nodes of a move
+	from, to                 string        // the nodes of a move
+	blame                    control.Blame // of an outage
 	drill, remote            bool
 }
 
@@ -249,7 +250,7 @@ func retract(line *eventLine, e control.Event, window time.Duration) {
 }
 
 func happeningOf(e control.Event) happening {
-	key := happening{kind: e.Kind, what: e.What, code: e.Code, detail: e.Detail, drill: e.Drill}
+	key := happening{kind: e.Kind, what: e.What, code: e.Code, detail: e.Detail, blame: e.Blame, drill: e.Drill}
 	fields := cmp.Or(e.Alarm, &control.AlarmFields{})
 	key.cause = fields.Cause
 	if e.Kind == "service" || e.Kind == control.EventFailover {
@@ -271,6 +272,9 @@ func (c catalogue) describeEvent(line *eventLine) string {
 	if reason := c.lookup("because", line.Code); isMove && reason != "" {
 		sentence = c.format("page.because", sentence, reason)
 	}
+	if line.Blame.Cause != "" {
+		sentence = c.format("page.because", sentence, "{blame}")
+	}
 	nodes := c.listNames(maps.Keys(line.nodes))
 	subjects := c.listNames(maps.Keys(line.subjects))
 	namesItsNode := line.Subject == line.Node || strings.HasSuffix(line.Subject, "@"+line.Node)
@@ -284,7 +288,7 @@ func (c catalogue) describeEvent(line *eventLine) string {
 	// One pass replaces all placeholders, so that a name which looks like one stays as it is.
 	return strings.NewReplacer(
 		"{node}", nodes, "{subject}", subjects, "{what}", line.What, "{length}", c.withUnits(formatLength(line.Time.Sub(line.Onset))),
-		"{from}", cmp.Or(key.from, c["event.unnamed-node"]), "{alarm}", c.alarmTitle(line.Code, key.cause),
+		"{from}", cmp.Or(key.from, c["event.unnamed-node"]), "{alarm}", c.alarmTitle(line.Code, key.cause), "{blame}", c.describeBlame(line.Blame),
 	).Replace(sentence)
 }
 

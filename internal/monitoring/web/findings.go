@@ -23,7 +23,11 @@ type finding struct {
 	Weakness control.Weakness
 	FailsFor time.Duration    // the longest time for which the clients of one of the services have been failing
 	Evidence control.Evidence // the entry that shows it best; zero if the services only lack redundancy
+	Blame    control.Blame    // the cause in the account of outages
 }
+
+// IsDrain reports whether an operator has drained the services.
+func (f finding) IsDrain() bool { return f.Evidence.Basis == control.BasisDrained }
 
 // stateCount is the number of services in one state.
 type stateCount struct {
@@ -74,14 +78,15 @@ func (v *view) Findings() findingList {
 			continue
 		}
 		e := v.tellingEvidence(s)
-		key := fmt.Sprintln(s.State, s.Summary, e.Basis, e.Cause, e.Site)
+		length, blame := v.ongoingOutage(s)
+		key := fmt.Sprintln(s.State, s.Summary, e.Basis, e.Cause, e.Site, blame)
 		if _, known := index[key]; !known {
 			index[key] = len(findings)
-			findings = append(findings, finding{State: s.State, Summary: s.Summary, Weakness: s.Weakness, Evidence: e})
+			findings = append(findings, finding{State: s.State, Summary: s.Summary, Weakness: s.Weakness, Evidence: e, Blame: blame})
 		}
 		f := &findings[index[key]]
 		f.Services = append(f.Services, s.Name)
-		f.FailsFor = max(f.FailsFor, v.failsFor(s))
+		f.FailsFor = max(f.FailsFor, length)
 	}
 	slices.SortStableFunc(findings, func(a, b finding) int { return cmp.Compare(a.rank(), b.rank()) })
 	list := findingList{Listed: findings[:min(len(findings), maxFindings)]}
@@ -92,7 +97,7 @@ func (v *view) Findings() findingList {
 }
 
 // rank puts failing clients first, then missing evidence, and missing redundancy last.
-func (f *finding) rank() int {
+func (f finding) rank() int {
 	switch {
 	case f.State == control.StateDown:
 		return 0

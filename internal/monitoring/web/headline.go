@@ -11,6 +11,7 @@ import (
 
 	"rhid/internal/api/alarm"
 	"rhid/internal/api/control"
+	"rhid/internal/monitoring/report"
 )
 
 const (
@@ -60,7 +61,8 @@ func (v *view) Headline() *headline {
 		h.total = v.Total()
 	}
 	h.isOnlyUnheard = f.Code == control.AlarmNodeDead && slices.ContainsFunc(f.Nodes, v.isActiveAnywhere)
-	h.isOnlyUnheard = h.isOnlyUnheard || slices.ContainsFunc(h.sites, v.isSilent)
+	isSilent := func(site string) bool { return report.IsSilent(v.tables().Nodes, site) }
+	h.isOnlyUnheard = h.isOnlyUnheard || slices.ContainsFunc(h.sites, isSilent)
 	return h
 }
 
@@ -145,7 +147,7 @@ func (f failure) successors(s *control.Service, periods []control.Held) (nodes [
 		return nil
 	}
 	for _, p := range periods {
-		if p.To.IsZero() && p.From.After(earliest) && s.Roles[p.Node] == control.RoleActive {
+		if p.To.IsZero() && p.From.After(earliest) && report.HasTakenOver(s, p.Node) {
 			nodes = append(nodes, p.Node)
 		}
 	}

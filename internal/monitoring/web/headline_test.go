@@ -30,7 +30,9 @@ func deadServer(node, service string) control.Alarm {
 // addMoved adds a service that is up, and has moved between two nodes at some time after the fault.
 func (v *view) addMoved(name, from, to string, after time.Duration) {
 	roles := map[string]control.Role{from: control.RoleFailed, to: control.RoleActive}
-	v.Status.Services = append(v.Status.Services, control.Service{Name: name, State: control.StateUp, Roles: roles})
+	v.Status.Services = append(v.Status.Services, control.Service{
+		Name: name, State: control.StateUp, Roles: roles, Holders: []control.Holder{{Node: to}},
+	})
 	at := faultTime().Add(after)
 	v.held = append(v.held, control.Held{Service: name, Node: from, To: at}, control.Held{Service: name, Node: to, From: at})
 }

@@ -27,20 +27,23 @@ func TestOutagesHaveTheirLength(t *testing.T) {
 	}
 	v.Status.Services[1].State = control.StateDown
 	v.Status.Services[1].Delivery = control.DeliveryFailed
-	v.listOutages([]control.Event{{
-		Time: before(398), Kind: control.EventFailover, Subject: "atm", Code: string(services.CodeCheckDown), Alarm: &control.AlarmFields{},
-	}})
+	v.summary.Outages[1].Blame = control.Blame{Cause: control.OutageOfSite, Site: "a"}
+	v.summary.Outages[2].Cause = "words of an earlier release"
+	v.summary.Outages[3].Blame = control.Blame{Cause: control.OutageOfProxy, Node: "a1"}
+	v.listOutages()
 	v.events(nil)
 	v.timeline(nil)
-	wantOnPage(t, "en", v, "pos down for 10m00s:", `id="held"`, "outage: 1m17s",
+	wantOnPage(t, "en", v, "pos down for 10m00s:", "Cause: the proxy on a1 failed", `id="held"`, "outage: 1m17s",
 		`id="outages"`, "10m00s so far", ">1m15s<", ">2.3s<", ">0.04s<",
-		`id="events"`, "Clients of atm were not served for 1m15s", "for 2.3s", "for 0.04s")
-	wantOnPage(t, "zh", v, "pos 中断，已持续 10分00秒", `id="outages"`, ">2.3秒<", ">它的健康检查失败<", "atm 的客户端中断了 2.3秒")
+		`id="events"`, "Clients of atm were not served for 1m15s", "for 2.3s: site a was lost", "for 0.04s")
+	wantOnPage(t, "zh", v, "pos 中断，已持续 10分00秒", "原因：a1 上的代理故障", `id="held"`, "站点 a 失联或被隔离",
+		`id="outages"`, "a1 上的代理故障", `class="quote" translate="no">words of an earlier release`, ">2.3秒<", "站点 a 失联或被隔离",
+		"atm 的客户端中断了 2.3秒：站点 a 失联或被隔离")
 
 	for ago := range maxOutages {
 		v.summary.Outages = append(v.summary.Outages, ended("atm", 100-2*ago, 1))
 	}
-	v.listOutages(nil)
+	v.listOutages()
 	wantOnPage(t, "en", v, "10m00s so far", "Earlier outages that are not listed: 4.")
 }
 

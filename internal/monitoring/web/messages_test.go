@@ -49,7 +49,7 @@ func TestEveryCodeHasChineseText(t *testing.T) {
 		"reason": `\w+ +Code`, "because": `\w+ +Code`, "basis": `\w+ +Basis`, "clients": `\w+(?:Partial|Failed|Unverified) +Delivery`,
 		"cause":   `\w+ +Cause`,
 		"session": `\w+ +DownKind`, "state": `\w+ +(?:Liveness|Handover)`,
-		"weakness": `\w+ +Weakness`, "finding": `\w+ +(?:cluster\.)?StandbyFinding`,
+		"outage": `\w+ +OutageCause`, "weakness": `\w+ +Weakness`, "finding": `\w+ +(?:cluster\.)?StandbyFinding`,
 	} {
 		constants := regexp.MustCompile(`(?m)^\t(?:`+declaration+`) += "([^"]+)"`).FindAllStringSubmatch(code, -1)
 		if len(constants) == 0 {

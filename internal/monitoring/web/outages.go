@@ -21,11 +21,7 @@ type outageList struct {
 	Omitted int
 }
 
-type outageRow struct {
-	*journal.Outage
-
-	Fault string // the code of the failover that has ended it, if there is one; Cause has it in English
-}
+type outageRow struct{ *journal.Outage }
 
 // Length returns for how long clients have failed.
 func (o outageRow) Length() time.Duration { return time.Duration(o.Seconds * float64(time.Second)) }
@@ -35,21 +31,32 @@ func (o outageRow) period() control.Held {
 	return control.Held{Service: o.Service, From: o.LastGood, To: o.LastGood.Add(o.Length())}
 }
 
-// faultOf returns the code of a failover that was recorded during the outage, or soon after it.
-func (o outageRow) faultOf(recorded []control.Event) string {
-	until := o.period().To.Add(sameHappening)
-	for i := range recorded {
-		e := &recorded[i]
-		isOfOutage := e.Subject == o.Service && e.Time.After(o.LastGood) && e.Time.Before(until)
-		if e.Kind == control.EventFailover && isOfOutage && e.Alarm != nil && e.Alarm.AffectedNode == o.Node {
-			return e.Code
-		}
+// Detail returns the daemon's English words for the cause, unless they only repeat Blame.
+func (o outageRow) Detail() string {
+	if o.Cause == o.Blame.Describe() {
+		return ""
 	}
-	return ""
+	return o.Cause
+}
+
+// describeBlame puts the cause of an outage into words, or returns "". English has the words of the commands. Another language has
+// the key outage.CAUSE, and outage.CAUSE.node or outage.CAUSE.site for a text that names the place.
+func (c catalogue) describeBlame(b control.Blame) string {
+	key := "outage." + string(b.Cause)
+	switch {
+	case c[key] == "":
+		return b.Describe()
+	case b.Site != "" && c[key+".site"] != "" && (b.Node == "" || b.Cause != control.OutageOfDrain):
+		return c.format(key+".site", b.Site)
+	case b.Node != "" && c[key+".node"] != "":
+		return c.format(key+".node", b.Node)
+	default:
+		return c[key]
+	}
 }
 
 // listOutages lists the outages of the services that the page shows.
-func (v *view) listOutages(recorded []control.Event) {
+func (v *view) listOutages() {
 	var rows []outageRow
 	for i := range v.summary.Outages {
 		o := &v.summary.Outages[i]
@@ -68,34 +75,33 @@ func (v *view) listOutages(recorded []control.Event) {
 		}
 	})
 	listed := min(len(rows), maxOutages)
-	for i := range listed {
-		rows[i].Fault = rows[i].faultOf(recorded)
-	}
 	v.Outages = outageList{Listed: rows[:listed], Omitted: len(rows) - listed}
 }
 
-// failsFor returns for how long a service's clients have been failing, or zero. It prefers the account of outages, which
-// the list of outages shows too. That account lags by a moment, and a node without a journal has none.
-func (v *view) failsFor(s *control.Service) time.Duration {
+// ongoingOutage returns for how long a service's clients have been failing, or zero, and why. It takes both from the account of
+// outages. That account lags by a moment, and a node without a journal has none, so the state may have to give the length.
+func (v *view) ongoingOutage(s *control.Service) (time.Duration, control.Blame) {
 	if !s.Delivered().Fails() {
-		return 0
+		return 0, control.Blame{}
 	}
 	for i := range v.summary.Outages {
 		if o := (outageRow{Outage: &v.summary.Outages[i]}); o.Ongoing && o.Service == s.Name {
-			return o.Length()
+			return o.Length(), o.Blame
 		}
 	}
 	if s.FailingSince.IsZero() {
-		return 0
+		return 0, control.Blame{}
 	}
-	return v.Now.Sub(s.FailingSince)
+	return v.Now.Sub(s.FailingSince), control.Blame{}
 }
 
 // outageEvents returns an event for the end of each outage. Its Onset is the outage's beginning.
 func (v *view) outageEvents() (events []control.Event) {
 	for _, o := range v.summary.Outages {
 		if !o.Restored.IsZero() {
-			events = append(events, control.Event{Time: o.Restored, Kind: eventOutage, What: "ended", Subject: o.Service, Onset: o.LastGood})
+			events = append(events, control.Event{
+				Time: o.Restored, Kind: eventOutage, What: "ended", Subject: o.Service, Onset: o.LastGood, Blame: o.Blame,
+			})
 		}
 	}
 	return events

@@ -13,29 +13,25 @@ import (
 
 	"rhid/internal/api/alarm"
 	"rhid/internal/monitoring/report"
-	"rhid/internal/sys/async"
 )
 
 //go:embed page.html messages static
 var files embed.FS
 
-// Size limits and refresh intervals of the status page.
+// Size limits and the refresh interval of the status page.
 const (
 	maxServices       = 60 // problems first; the rest are counted and can be searched for
 	maxAlarms         = 30 // per code
 	maxFollowers      = 5  // per leading alarm
 	maxEvents         = 30
-	minRenderInterval = time.Second      // minimum interval between renders of a page, across all clients
-	refreshInterval   = 2 * time.Second  // refresh interval without events: peer updates raise no local event
-	liveWrite         = 10 * time.Second // write timeout of one live update
-	maxCachedPages    = 32               // cached pages
+	minRenderInterval = time.Second // minimum interval between renders of a page, across all clients
+	maxCachedPages    = 32          // cached pages
 )
 
 // renderedPage is a cached rendering of the status page.
 type renderedPage struct {
 	text []byte
 	at   time.Time
-	seen uint64 // sequence number of its latest event
 }
 
 // pages returns the page templates by language code.
@@ -68,6 +64,7 @@ func pages() map[string]*template.Template {
 			"readiness": messages.describeReadiness,
 			"tooltip":   messages.describeCell,
 			"serverWhy": messages.serverWhy,
+			"blame":     messages.describeBlame,
 			"command":   messages.describeCommand,
 		}).ParseFS(files, "page.html"))
 	}
@@ -94,28 +91,6 @@ func (s *server) page(w http.ResponseWriter, r *http.Request) {
 	w.Write(p.text) //nolint:errcheck,gosec // the browser is gone
 }
 
-// live streams page updates as server-sent events.
-func (s *server) live(w http.ResponseWriter, r *http.Request) {
-	to := http.NewResponseController(w)
-	w.Header().Set("Content-Type", "text/event-stream")
-	for r.Context().Err() == nil {
-		p, err := s.render(r)
-		if err != nil {
-			return // the browser reconnects
-		}
-		if to.SetReadDeadline(time.Time{}) != nil || to.SetWriteDeadline(time.Now().Add(liveWrite)) != nil {
-			return
-		}
-		if _, err := fmt.Fprintf(w, "data: %s\n\n", bytes.ReplaceAll(p.text, []byte("\n"), []byte("\ndata: "))); err != nil || to.Flush() != nil {
-			return
-		}
-		async.Sleep(r.Context(), minRenderInterval)
-		wait, cancel := context.WithTimeout(r.Context(), refreshInterval-minRenderInterval)
-		s.src.Events(wait, p.seen) //nolint:errcheck,gosec // the next render reports the error
-		cancel()
-	}
-}
-
 // render renders the requested page, or returns a recent one from the cache.
 func (s *server) render(r *http.Request) (renderedPage, error) {
 	lang := r.FormValue("lang")
@@ -139,7 +114,7 @@ func (s *server) render(r *http.Request) (renderedPage, error) {
 		return renderedPage{}, err
 	}
 	v.Lang = lang
-	p := renderedPage{at: time.Now(), seen: v.seen}
+	p := renderedPage{at: time.Now()}
 	var out bytes.Buffer
 	if err := s.pages[lang].Execute(&out, v); err != nil {
 		return p, fmt.Errorf("writing the page: %w", err)
@@ -170,10 +145,7 @@ func (s *server) buildView(ctx context.Context, find string) (*view, error) {
 	if err != nil {
 		return nil, err
 	}
-	v := newView(snap, find)
-	if len(events) > 0 {
-		v.seen = events[len(events)-1].Seq
-	}
+	v := newViewWith(snap, history{held: held, summary: s.src.Summary(since)}, find)
 	own := report.Locally(snap, &v.Status, events)
 	own.CountConnections(snap, s.src.Connections(ctx))
 	v.Reports = s.hosts(ctx, host{Local: own, Node: v.Node}, v.Hosts)
@@ -184,10 +156,9 @@ func (s *server) buildView(ctx context.Context, find string) (*view, error) {
 		v.Servers = listServers(servers, find)
 	}
 	v.groupAlarms()
-	v.summary = s.src.Summary(since)
 	recorded := s.src.RecordedEvents()
 	v.distrustBlindTime(recorded)
-	v.listOutages(recorded)
+	v.listOutages()
 	v.events(recorded)
 	v.held = v.reconcile(held)
 	v.timeline(v.held)

@@ -69,7 +69,7 @@ func TestPageEscapesUntrustedText(t *testing.T) {
 	for _, lang := range []string{"en", "zh"} {
 		w := get(t, h, "GET /?lang="+lang, nil)
 		text := w.Body.String()
-		if n, shown := strings.Count(text, "<script"), strings.Count(text, "&lt;script&gt;alert(1)"); w.Code != 200 || n != 1 || shown < 20 {
+		if n, shown := strings.Count(text, "<script"), strings.Count(text, "&lt;script&gt;alert(1)"); w.Code != 200 || n != 2 || shown < 20 {
 			t.Errorf("%s: %d, %d scripts, want the page's own, and %d texts:\n%s", lang, w.Code, n, shown, text)
 		}
 	}
@@ -105,7 +105,8 @@ func TestTimeline(t *testing.T) {
 func (*hostile) RecordedEvents() []control.Event { return nil }
 
 func (*hostile) Summary(time.Time) journal.Summary {
-	return journal.Summary{Outages: []journal.Outage{{Service: evil, Node: evil, Cause: evil, Restored: time.Now()}}}
+	return journal.Summary{Outages: []journal.Outage{{Service: evil, Node: evil, Cause: evil, Restored: time.Now(),
+		Blame: control.Blame{Cause: control.OutageOfNode, Node: evil}}}}
 }
 
 func (*hostile) Connections(context.Context) conncount.Counts { return conncount.Counts{} }

@@ -6,10 +6,10 @@ import (
 	"rhid/internal/api/controlhttp"
 )
 
-// limitStreams refuses event streams and long polls before they use up the connections that monitoring needs.
+// limitStreams refuses long polls before they use up the connections that monitoring needs.
 func limitStreams(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path == "/live" || r.URL.Query().Has("wait") {
+		if r.URL.Query().Has("wait") {
 			release, ok := controlhttp.ReserveStream(r)
 			if !ok {
 				w.Header().Set("Retry-After", "3")

@@ -58,10 +58,9 @@ func fetch(t *testing.T, url string) int {
 func TestOpenConnectionsLeaveRoomForMetrics(t *testing.T) {
 	const clients = 80 // more than one address may connect
 	for name, paths := range map[string][]string{
-		"event streams":    {"/live"},
 		"long polls":       {"/api/v1/events?since=7&wait=30s"},
 		"idle connections": {"/static/page.css"},
-		"browsers":         {"/static/page.css", "/live"},
+		"browsers":         {"/static/page.css", "/api/v1/events?since=7&wait=30s"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			listener, err := net.Listen("tcp", "127.0.0.1:0")

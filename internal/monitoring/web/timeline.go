@@ -104,6 +104,16 @@ func (v *view) timelineStart(periods map[string][]control.Held) time.Time {
 	return times.Max(start, oldest)
 }
 
+// BlameOf returns the cause of the outage that a bar stands for. It is zero for the bar of a node.
+func (v *view) BlameOf(b bar) control.Blame {
+	for i := 0; b.Node == "" && i < len(v.summary.Outages); i++ {
+		if o := &v.summary.Outages[i]; o.Service == b.Service && o.LastGood.Equal(b.From) {
+			return o.Blame
+		}
+	}
+	return control.Blame{}
+}
+
 // tracksOf returns the tracks of one service, in the order of the map's columns.
 func (v *view) tracksOf(periods []control.Held, start time.Time) (tracks []track) {
 	for _, h := range periods {

@@ -7,10 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"rhid/cluster"
 	"rhid/internal/api/alarm"
 	"rhid/internal/api/control"
-	"rhid/internal/monitoring/audit/journal"
 	"rhid/internal/monitoring/report"
 	"rhid/services"
 )
@@ -18,6 +16,7 @@ import (
 // view is the template data of the status page.
 type view struct {
 	control.Status
+	history
 
 	Now       time.Time
 	Lang      string
@@ -42,7 +41,6 @@ type view struct {
 	Alarms    []alarmSection
 	Raised    int          // lines of the alarm list, including unlisted ones
 	Events    []*eventLine // newest first
-	seen      uint64       // sequence number of this node's latest event
 
 	OmittedEvents int // the older lines, which Events leaves out
 
@@ -53,12 +51,10 @@ type view struct {
 
 	faults []control.Fault // the alarms and signs of the whole cluster, the most urgent first
 	early  []control.Alarm // of the nodes that have failed too recently for an alarm
-	held   []control.Held  // which node has announced which service in the time of the timeline
 
 	// These fields ignore the search.
 	explained  map[string]*control.Explanation // by service
 	allServers []control.Server
-	summary    journal.Summary
 
 	namesInHeadline bool // Affected lists DNS names instead of services
 }
@@ -81,10 +77,10 @@ type row struct {
 	Evidence  []evidenceRow
 }
 
-// newView shows the services that match the search text, problems first.
-func newView(s *report.Snapshot, find string) *view {
+// newViewWith shows the services that match the search text, problems first.
+func newViewWith(s *report.Snapshot, past history, find string) *view {
 	st, explained := report.Everything(s)
-	v := &view{Status: st, Now: s.Now, Find: find, Name: st.Node, Known: st.State != "starting"}
+	v := &view{Status: st, history: past, Now: s.Now, Find: find, Name: st.Node, Known: st.State != "starting"}
 	nodes := []control.Node{
 		{Name: st.Node, Site: st.Site, Description: st.Description, SiteDescription: st.SiteDescription, Liveness: "alive"},
 	}
@@ -93,6 +89,7 @@ func newView(s *report.Snapshot, find string) *view {
 		v.Name = st.Cluster.Name
 		v.Intents = st.Cluster.Intents
 	}
+	v.Status.Alarms = v.withoutEndedOutages(v.Status.Alarms)
 	v.Differences = s.Differences()
 	v.columns(nodes)
 	v.Names = listNames(st.DNS, find)
@@ -102,7 +99,6 @@ func newView(s *report.Snapshot, find string) *view {
 	v.explained = make(map[string]*control.Explanation, len(explained))
 	for i := range explained {
 		e := &explained[i]
-		v.explainStops(e)
 		v.explained[e.Service.Name] = e
 		if slices.ContainsFunc(e.Service.Holders, control.Holder.Reached) {
 			v.Announced++
@@ -125,21 +121,6 @@ func newView(s *report.Snapshot, find string) *view {
 		v.Services[i].Evidence = v.evidenceRows(&v.Services[i].Service)
 	}
 	return v
-}
-
-// codeStopped is the page's reason for a node whose daemon was stopped. The election knows only that the node is absent.
-const codeStopped services.Code = "stopped"
-
-// explainStops gives the nodes that were stopped their own reason, so that they are not taken for dead.
-func (v *view) explainStops(e *control.Explanation) {
-	for _, h := range v.Hosts {
-		at := slices.IndexFunc(e.Decision.Candidates, func(c services.Candidate) bool { return c.Node == h.Name })
-		if at >= 0 && h.Liveness == string(cluster.Left) {
-			e.Decision.Candidates = slices.Clone(e.Decision.Candidates) // They belong to the snapshot.
-			e.Decision.Candidates[at].Reason = services.Reason{Code: codeStopped, Evidence: "rhid was stopped there"}
-			e.Decision.Candidates[at].Remedy = "the daemon is started again"
-		}
-	}
 }
 
 // matchesSearch reports whether each word of the query is in the text, ignoring case.

@@ -9,6 +9,9 @@ import (
 	"rhid/internal/monitoring/report"
 )
 
+// newView returns the page of a node without a journal.
+func newView(s *report.Snapshot, find string) *view { return newViewWith(s, history{}, find) }
+
 func serviceAlarms(code string, names ...string) []control.Alarm {
 	var alarms []control.Alarm
 	for _, name := range names {

@@ -2,9 +2,8 @@
 // responses are derived from snapshots by internal/monitoring/report.
 //
 // server.routes lists each endpoint's net/http pattern, required role and handler. Handlers take a Snapshot
-// from server.src, which report.Status and report.Explain convert to the types of internal/api/control. To
-// follow changes, a handler blocks in src.Events and then takes a new Snapshot. Streaming responses
-// (server-sent events) extend their own deadline with http.ResponseController.SetWriteDeadline. Scripts and
+// from server.src, which report.Status and report.Explain convert to the types of internal/api/control. The page
+// keeps itself current by fetching itself again. Scripts and
 // styles are served as routes, because the content security policy forbids inline and cross-origin content.
 package web
 
@@ -63,8 +62,8 @@ func (s *server) routes() []route {
 	api := http.StripPrefix("/api", controlhttp.MonitorHandler(s.src, s.log))
 	return []route{
 		{"GET /{$}", Viewer, http.HandlerFunc(s.page)},
-		{"GET /live", Viewer, limitStreams(http.HandlerFunc(s.live))},
 		{"GET /static/{file}", Viewer, http.FileServerFS(files)},
+		{"GET /static/{library}/{file}", Viewer, http.FileServerFS(files)},
 		{"GET /healthz", Anybody, s.health(false)},
 		{"GET /readyz", Anybody, s.health(true)},
 		{"GET /metrics", Viewer, s.metrics()},

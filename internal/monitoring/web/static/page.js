@@ -1,31 +1,27 @@
-// Keeps the page as the host sees things: it takes over what differs in each version
-// that the host sends, so that what is open, marked or read aloud stays as it is.
+// Keeps the page as its node sees things. It fetches the page every second, and changes only what differs, so that the focus,
+// the place on the page, and what is open, marked or read aloud stay as they are.
+//
+// It holds no stream open, because a browser has only six connections to a host for all its tabs.
 (() => {
-  const staleAfter = 5000; // The host sends a version at least every 2 s.
+  const pause = 1000;
+  const staleAfter = 5000;
   const parser = new DOMParser();
   let heard = Date.now();
-  let listened;
-  let source;
 
-  function follow(old, now) {
-    if (old.nodeName !== now.nodeName || old.id !== now.id) return old.replaceWith(now);
-    if (old.nodeType !== Node.ELEMENT_NODE) {
-      if (old.data !== now.data) old.data = now.data;
-      return;
-    }
-    for (const { name } of [...old.attributes]) if (name !== 'open' && !now.hasAttribute(name)) old.removeAttribute(name);
-    for (const { name, value } of now.attributes) if (old.getAttribute(name) !== value) old.setAttribute(name, value);
-    const had = [...old.childNodes];
-    [...now.childNodes].forEach((n, i) => (had[i] ? follow(had[i], n) : old.append(n)));
-    had.slice(now.childNodes.length).forEach((n) => n.remove());
-  }
+  // The reader decides what is expanded, typed or ticked.
+  const belongsToReader = (name, element) => name === 'open' || (element.nodeName === 'INPUT' && ['value', 'checked'].includes(name));
 
   function show(html) {
     const now = parser.parseFromString(html, 'text/html');
-    const expanded = [...document.querySelectorAll('details[open]')].map((d) => d.id);
+    const focused = document.activeElement;
+    Idiomorph.morph(document.body, [...now.body.childNodes], {
+      morphStyle: 'innerHTML',
+      callbacks: { beforeAttributeUpdated: (name, element) => !belongsToReader(name, element) },
+    });
+    document.body.className = now.body.className;
     document.title = now.title;
-    follow(document.body, now.body);
-    for (const id of expanded) document.getElementById(id)?.setAttribute('open', ''); // rows move when problems come and go
+    // Some browsers take the focus from a row that moves.
+    if (focused !== document.activeElement && focused?.isConnected) focused.focus({ preventScroll: true });
     heard = Date.now();
   }
 
@@ -40,24 +36,17 @@
     document.body.className = 'banner grey stale';
   }
 
-  function listen() {
-    source?.close();
-    listened = Date.now();
-    source = new EventSource('live' + location.search);
-    source.onmessage = (e) => show(e.data);
-  }
-
-  listen();
-  setInterval(markIfStale, 500);
-  document.addEventListener('visibilitychange', markIfStale); // The timers of a hidden tab run only once a minute.
-  // A refused stream does not reconnect by itself, and neither does one whose host has lost its power. Poll until a new one works.
-  setInterval(async () => {
-    const isSilent = Date.now() - Math.max(heard, listened) > staleAfter;
-    if (source.readyState !== EventSource.CLOSED && !isSilent) return;
-    listen();
+  // Each timer starts after a response. A hidden tab would run a chain of timers, such as an interval, only once a minute.
+  async function refresh() {
+    // The address is spelled out, because fetch refuses one that has the user's name and password.
     const page = await fetch(location.origin + location.pathname + location.search, { signal: AbortSignal.timeout(staleAfter) })
       .then((response) => response.ok && response.text())
       .catch(() => null);
+    setTimeout(refresh, pause);
     if (page) show(page);
-  }, 3000);
+  }
+
+  setTimeout(refresh, pause);
+  setInterval(markIfStale, 500);
+  document.addEventListener('visibilitychange', markIfStale);
 })();

@@ -64,7 +64,7 @@ func testPage(d *dc) {
 				b.until("it has the routers of all but a1, of which it says why", `
 					[...new Set([...document.querySelectorAll('#routers tbody tr')]
 						.map((r) => r.firstElementChild.innerText + ' ' + r.children.length))].join()
-						=== 'a1 2,a2 9,b1 9,b2 9'`)
+						=== 'a1 2,a2 8,b1 8,b2 8'`)
 				b.picture(fmt.Sprintf("failover-%d-%s-%s", width, scheme, lang))
 			}
 		}

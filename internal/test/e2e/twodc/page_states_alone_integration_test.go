@@ -4,7 +4,6 @@ package twodc
 
 import (
 	"fmt"
-	"net/http"
 	"os"
 	"strings"
 
@@ -54,27 +53,6 @@ func testPageStates(d *dc, count int) {
 	ask(b, "searching by description", chromedp.Navigate(b.base+"/?find=取款"))
 	b.until("atm is found", `[...document.querySelectorAll('#map a')].map((a) => a.textContent).join() === 'atm'`)
 	b.judge()
-	if os.Getenv("RHID_FULL") != "" {
-		b.wantUpdatesWithoutStream()
-	}
-}
-
-// wantUpdatesWithoutStream takes all event streams of the browser's address, and expects the page to poll.
-func (b *browser) wantUpdatesWithoutStream() {
-	ask(b, "leaving the page", chromedp.Navigate(b.base+"/healthz"))
-	for status := http.StatusOK; status == http.StatusOK; {
-		response, err := http.Get(b.base + "/live?find=atm")
-		if err != nil {
-			b.t.Fatal(err)
-		}
-		defer response.Body.Close() //nolint:gocritic // the streams stay open for the whole check
-		status = response.StatusCode
-	}
-	b.open("en", 1440, "light")
-	const clock = `document.querySelector('header time').textContent`
-	loaded := ask(b, "reading the clock", chromedp.Evaluate[string](clock))
-	b.until("the page has polled", `performance.getEntriesByType('resource').some((r) => r.initiatorType === 'fetch')`)
-	b.until("its clock has moved", fmt.Sprintf("%s !== %q", clock, loaded))
 }
 
 // pageConfig returns a configuration with count services that check local proxies, and the last service's name.
