@@ -4,14 +4,15 @@ import (
 	"cmp"
 
 	"rhid/internal/api/control"
+	"rhid/internal/monitoring/report"
 	"rhid/services"
 )
 
 // The words for a node that is out of service by plan, although no operator has drained it.
 const (
-	roleStopped     control.Role = "stopped"
-	roleStopping    control.Role = "stopping"
-	roleMaintenance control.Role = "under maintenance"
+	roleStopped     = report.RoleStopped
+	roleStopping    = report.RoleStopping
+	roleMaintenance = "under " + report.RoleMaintenance
 )
 
 // stoppedNote replaces the election's reason for a stopped node, which says only that the node is absent.

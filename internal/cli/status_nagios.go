@@ -18,6 +18,7 @@ import (
 	"rhid/internal/api/control"
 	"rhid/internal/api/controlhttp"
 	"rhid/internal/monitoring/audit/notify"
+	"rhid/internal/monitoring/report"
 	"rhid/internal/sys/prose"
 )
 
@@ -144,8 +145,8 @@ func runStatusAsPlugin(cmd *cobra.Command, args []string) error {
 func judgeStatus(s *control.Status, now time.Time) pluginResult {
 	faults := slices.DeleteFunc(control.Faults(s.Alarms, s.Node), func(f control.Fault) bool { return string(f.Worst) == control.Info })
 	paging := slices.DeleteFunc(slices.Clone(faults), func(f control.Fault) bool { return !hasPage(&f, now) })
-	drained := slices.DeleteFunc(slices.Clone(s.Services), func(s control.Service) bool { return !isDrainedService(&s) })
-	wanted := slices.DeleteFunc(slices.Clone(s.Services), func(s control.Service) bool { return isDrainedService(&s) })
+	drained := slices.DeleteFunc(slices.Clone(s.Services), func(s control.Service) bool { return !report.IsDrained(&s) })
+	wanted := slices.DeleteFunc(slices.Clone(s.Services), func(s control.Service) bool { return report.IsDrained(&s) })
 	failing := slices.IndexFunc(wanted, func(s control.Service) bool { return s.Delivery.Fails() })
 	r := pluginResult{performance: performanceData(s, wanted, len(faults), len(paging)), details: pluginDetails(s, wanted, now)}
 	var cause string
@@ -191,11 +192,6 @@ func hasPage(f *control.Fault, now time.Time) bool {
 func describeLatest(faults []control.Fault, now time.Time) string {
 	f := slices.MaxFunc(faults, func(a, b control.Fault) int { return cmp.Or(a.Worst.Rank()-b.Worst.Rank(), a.Since.Compare(b.Since)) })
 	return alarmSubject(&f.AlarmGroup, now) + ": " + f.Details()
-}
-
-// isDrainedService reports whether a service is down only because an operator has withdrawn it from all nodes.
-func isDrainedService(s *control.Service) bool {
-	return slices.ContainsFunc(s.Evidence, func(e control.Evidence) bool { return e.Basis == control.BasisDrained })
 }
 
 // performanceData has the same labels for every cluster and state, as the graphing tools need. wanted omits the drained services.
