@@ -36,7 +36,7 @@ func ExactRole(s *control.Service, c *services.Candidate) control.Role {
 	role := s.Roles[c.Node]
 	lacksRoute := slices.ContainsFunc(s.Holders, func(h control.Holder) bool { return h.Node == c.Node && !h.Reached() })
 	switch {
-	case lacksRoute && c.Chosen && c.Fitness >= services.Trial && s.State != control.StateDown:
+	case lacksRoute && c.Fitness >= services.Trial && s.State != control.StateDown:
 		return RoleTakingOver
 	case lacksRoute:
 		return RoleNoRouter

@@ -288,7 +288,8 @@ func (c catalogue) describeEvent(line *eventLine) string {
 	// One pass replaces all placeholders, so that a name which looks like one stays as it is.
 	return strings.NewReplacer(
 		"{node}", nodes, "{subject}", subjects, "{what}", line.What, "{length}", c.withUnits(formatLength(line.Time.Sub(line.Onset))),
-		"{from}", cmp.Or(key.from, c["event.unnamed-node"]), "{alarm}", c.alarmTitle(line.Code, key.cause), "{blame}", c.describeBlame(line.Blame),
+		"{from}", cmp.Or(key.from, c["event.unnamed-node"]), "{alarm}", c.alarmTitle(line.Code, key.cause),
+		"{blame}", c.describeBlame(line.Blame),
 	).Replace(sentence)
 }
 

@@ -91,15 +91,17 @@ func TestSuccessorLacksARouterOnlyIfItIsUnfit(t *testing.T) {
 	for fitness, want := range map[services.Fitness][2]string{
 		services.Ready: {"taking over", "接管中"}, services.Stuck: {"no router", "无路由器"},
 	} {
-		s := twoSites(t)
-		s.View.Nodes[1].State.Services["atm"] = cluster.ServiceState{Announcing: true, Of: 1}
-		candidates := s.Services[0].Plan.Candidates
-		candidates[0].Chosen = false
-		candidates[1].Chosen = true
-		candidates[1].Fitness = fitness
-		v := newView(s, "atm")
-		wantOnPage(t, "en", v, `class="`+strings.ReplaceAll(want[0], " ", "-"), "2</b> "+want[0]+"<")
-		wantOnPage(t, "zh", v, "2</b> "+want[1]+"<")
+		for _, isElected := range []bool{true, false} { // A standby announces before its election if the active node is silent.
+			s := twoSites(t)
+			s.View.Nodes[1].State.Services["atm"] = cluster.ServiceState{Announcing: true, Of: 1}
+			candidates := s.Services[0].Plan.Candidates
+			candidates[0].Chosen = !isElected
+			candidates[1].Chosen = isElected
+			candidates[1].Fitness = fitness
+			v := newView(s, "atm")
+			wantOnPage(t, "en", v, `class="`+strings.ReplaceAll(want[0], " ", "-"), "2</b> "+want[0]+"<")
+			wantOnPage(t, "zh", v, "2</b> "+want[1]+"<")
+		}
 	}
 }
 

@@ -3,8 +3,8 @@
 //
 // server.routes lists each endpoint's net/http pattern, required role and handler. Handlers take a Snapshot
 // from server.src, which report.Status and report.Explain convert to the types of internal/api/control. The page
-// keeps itself current by fetching itself again. Scripts and
-// styles are served as routes, because the content security policy forbids inline and cross-origin content.
+// keeps itself current by fetching itself again. Scripts and styles are served as routes, because the content
+// security policy forbids inline and cross-origin content.
 package web
 
 import (
