@@ -141,6 +141,8 @@ func (s *service) trackDowntime(network *observed.Network) {
 	}
 	if lastGood := s.health.LastGood(); !lastGood.IsZero() {
 		facts.FailedAt = times.Max(lastGood, outageTimes{s}.Onset())
+	} else {
+		facts.RecoveredAt = s.health.Onset()
 	}
 	switch {
 	case facts.ProxyExited:

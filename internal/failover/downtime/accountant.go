@@ -39,6 +39,7 @@ type Facts struct {
 	ClientsConnect bool // As before, and new connections prove it.
 
 	FailedAt           time.Time // when the fault began that fails this node's health checks or links; zero if there is none
+	RecoveredAt        time.Time // when the health checks began to pass again, if they do
 	ReconnectedAt      time.Time // when Disconnected last ended
 	OtherProgramServes bool      // keepalived still has the VIP, so no route is due.
 }
@@ -51,6 +52,7 @@ type Accountant struct {
 
 	failingSince     time.Time // since when clients are certain to fail, and that counts towards the budget; zero otherwise
 	countingSince    time.Time // as before, whether or not it counts towards the budget
+	firstExportAt    time.Time
 	startedAt        time.Time
 	announcedSince   time.Time // as of the previous evaluation
 	lastAnnounced    period    // the latest time in which this node announced
@@ -76,6 +78,7 @@ type Accountant struct {
 func (s *Accountant) Update(v *view.Service, in *Facts) {
 	limits := limitsFor(lossTime(v))
 	s.account.forgetBefore(v.Now.Add(-limits.window))
+	s.firstExportAt = in.Observed.FirstExportAt
 	s.trackPause(v, in)
 	s.continueOutage(v)
 	routes := surveyRoutes(v, in)
@@ -258,6 +261,9 @@ func (s *Accountant) trackServers(v *view.Service, in *Facts) {
 func (s *Accountant) addOwn(v *view.Service, began time.Time, why string) {
 	outage := period{began, v.Now}
 	if outage.length() == 0 {
+		return
+	}
+	if began.Before(s.firstExportAt) && outage.length() < briefLimit(v) { // Probes are also lost while the first route spreads.
 		return
 	}
 	s.account.add(outage)

@@ -124,7 +124,7 @@ func (b *logbook) writeOpen(v *view.Service, open period) {
 	due := open.from.Add(timing.LossNoticed)
 	if !b.openSince.IsZero() {
 		due = b.remindedAt.Add(min(max(b.remindedAt.Sub(open.from)/4, shortestReminder), longestReminder))
-	} else if b.paidAt.Sub(v.Now) > (recordBurst-1)*recordCost {
+	} else if !b.hasRecordsLeft(v) {
 		due = open.from.Add(settleTime)
 	}
 	if v.Now.Before(due) {
@@ -135,6 +135,17 @@ func (b *logbook) writeOpen(v *view.Service, open period) {
 	b.remindedAt = v.Now
 	b.record(v, control.Event{What: control.OpenOutage, Onset: open.from})
 	v.WakeAt(v.Now.Add(shortestReminder))
+}
+
+// writeRecovery records that clients have been served since a time, although the nodes have gone on counting.
+func (b *logbook) writeRecovery(v *view.Service, since time.Time) {
+	if lag := v.Now.Sub(since); lag >= timing.LossConfirm && lag < timing.DowntimeBudget && b.hasRecordsLeft(v) {
+		b.record(v, control.Event{What: control.ServedAgain, Onset: since})
+	}
+}
+
+func (b *logbook) hasRecordsLeft(v *view.Service) bool {
+	return b.paidAt.Sub(v.Now) <= (recordBurst-1)*recordCost
 }
 
 func (b *logbook) record(v *view.Service, event control.Event) {

@@ -30,9 +30,10 @@ func (s *Accountant) lacksService(v *view.Service, in *Facts, r routes) bool {
 		return s.hasOnlyBackups(v, in, r) || lacksRoute
 	}
 	// A new service has no route until its health checks pass and a session is up.
-	isOverdue := lacksRoute && !isCutOff && v.Elapsed(s.startedAt, timing.Ready)
+	const wait = timing.Ready + timing.FollowUp
+	isOverdue := lacksRoute && !isCutOff && v.Elapsed(s.startedAt, wait)
 	if isOverdue && s.countingSince.IsZero() {
-		s.account.count(period{times.Max(s.startedAt, v.Now.Add(-timing.Ready)), v.Now})
+		s.account.count(period{times.Max(s.startedAt, v.Now.Add(-wait)), v.Now})
 	}
 	return isOverdue
 }
@@ -52,8 +53,12 @@ func (s *Accountant) hasOnlyBackups(v *view.Service, in *Facts, r routes) bool {
 }
 
 // trackFailedCheck counts the time that this announcer's health checks have needed to find a fault. The node may withdraw at once.
+// A route that it keeps serves again before the checks have risen, which no peer can know, so it records that too.
 func (s *Accountant) trackFailedCheck(v *view.Service, in *Facts) {
 	hasJustFailed := !in.FailedAt.IsZero() && !s.hadFailed
+	if hasJustRisen := in.FailedAt.IsZero() && s.hadFailed; hasJustRisen && !s.announcedSince.IsZero() {
+		s.account.logbook.writeRecovery(v, times.Max(in.RecoveredAt, s.announcedSince))
+	}
 	s.hadFailed = !in.FailedAt.IsZero()
 	if !hasJustFailed || s.announcedSince.IsZero() {
 		return

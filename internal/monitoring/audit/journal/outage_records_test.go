@@ -37,6 +37,9 @@ func TestRecordedOutages(t *testing.T) {
 		"the recorder dies": {[]Record{record("a", control.OpenOutage, 10, 11), death}, "[10-40] []"},
 		"a shared record":   {[]Record{shared}, "[10-12 30-31] []"},
 		"a removed service": {[]Record{record("a", control.OpenOutage, 10, 11), state("a", control.FoundRemoved, 20, false)}, "[10-20] []"},
+		"a kept route serves before its checks rise": {
+			[]Record{record("a", control.ServedAgain, 18, 20), record("b", control.Outage, 10, 20)}, "[10-18] []",
+		},
 		"a state makes no outage": {
 			[]Record{state("a", control.FoundFailing, 50, true), state("b", control.FoundFailing, 50, true)}, "[] [50-100]",
 		},
