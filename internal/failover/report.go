@@ -54,7 +54,8 @@ func (e *Engine) report(s *service, watchChanged bool) {
 func (e *Engine) updateProbes(s *service) {
 	addAll(&e.effects.Surveys, s.evidence.UpdateSurveys())
 	addAll(&e.effects.ReverseProbes, s.evidence.UpdateReverseProbes(s.last.Act.Announcing()))
-	if rate, changed := s.evidence.UpdateProbeRate(s.serving.OwnRoute(), &s.last.Plan, s.export.Doubted); changed {
+	hasGaps := s.downtime.NeedsFastProbes(&s.view)
+	if rate, changed := s.evidence.UpdateProbeRate(s.serving.OwnRoute(), &s.last.Plan, s.export.Doubted, hasGaps); changed {
 		for _, vip := range s.view.VIPs() {
 			addAll(&e.effects.ProbeRates, map[netip.Prefix]pathprobe.Rate{vip: rate})
 		}

@@ -69,6 +69,7 @@ type Accountant struct {
 	clientsFailedToo bool
 	loss             probeLoss
 	lastLossEnded    time.Time
+	lastGapEnded     time.Time // of an outage that the steady rate of probes may miss
 	linkFailedAt     time.Time // when this node's own link was last seen to fail
 	cutOffSince      time.Time // since when another site that has a route answers no probe
 	cutOffEndedAt    time.Time
@@ -97,6 +98,7 @@ func (s *Accountant) Update(v *view.Service, in *Facts) {
 	s.trackExit(v, lacksRoute && in.ProxyExited && isAnnouncer)
 	s.trackServers(v, in)
 	s.trackLoss(v, in, isDue, isShown)
+	s.trackShortGaps(v, in)
 	s.trackCutOff(v, in)
 	s.trackFailedCheck(v, in)
 	s.trackTakeover(v, in)

@@ -220,7 +220,9 @@ func (r *peerReports) notePath(v *view.Service, theirs *cluster.Path, peer *clus
 	switch {
 	case !theirs.Lost():
 		endsInThisSite := len(theirs.Nodes) > 0 && !slices.ContainsFunc(theirs.Nodes, v.Node.IsRemote)
-		r.reachVIP = r.reachVIP || (!peer.Service(v.Name).Announcing && (isSitePeer || endsInThisSite))
+		// A fault of this node's link or routers may have stopped the peer's gossip too, so that its report is outdated.
+		isCurrent := network.LinkFailedAt.IsZero()
+		r.reachVIP = r.reachVIP || (isCurrent && !peer.Service(v.Name).Announcing && (isSitePeer || endsInThisSite))
 	case isSitePeer:
 		r.lostInSite = r.lostInSite || network.ProbesOf(peer.Name).Answers
 	default:

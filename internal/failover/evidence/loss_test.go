@@ -249,8 +249,8 @@ func TestCutOff(t *testing.T) {
 func TestProbeRate(t *testing.T) {
 	rate := func(doubted bool) func(*world) pathprobe.Rate {
 		return func(w *world) pathprobe.Rate {
-			rate, changed := w.UpdateProbeRate(&w.own, &w.decision, doubted)
-			if _, again := w.UpdateProbeRate(&w.own, &w.decision, doubted); changed != (rate != pathprobe.Off) || again {
+			rate, changed := w.UpdateProbeRate(&w.own, &w.decision, doubted, false)
+			if _, again := w.UpdateProbeRate(&w.own, &w.decision, doubted, false); changed != (rate != pathprobe.Off) || again {
 				t.Errorf("rate %v: changed is %t, and then %t", rate, changed, again)
 			}
 			return rate

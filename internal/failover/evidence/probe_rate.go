@@ -11,8 +11,8 @@ import (
 )
 
 // UpdateProbeRate returns how often the VIPs should be probed, and whether the rate has changed. The argument ownDoubted is true if a
-// router's reports put this node's route in doubt.
-func (s *Analyser) UpdateProbeRate(own *Own, plan *services.Decision, ownDoubted bool) (rate pathprobe.Rate, changed bool) {
+// router's reports put this node's route in doubt, and hasGaps if the service has lately had outages of about a second.
+func (s *Analyser) UpdateProbeRate(own *Own, plan *services.Decision, ownDoubted, hasGaps bool) (rate pathprobe.Rate, changed bool) {
 	switch {
 	case own.Handover.IsGuarded():
 		rate = pathprobe.Urgent
@@ -20,7 +20,7 @@ func (s *Analyser) UpdateProbeRate(own *Own, plan *services.Decision, ownDoubted
 		rate = pathprobe.Off
 	case (ownDoubted || s.anyRouteIsInDoubt(plan)) && s.view.Within(s.facts.ChangedAt, timing.FastProbing):
 		rate = pathprobe.Fast
-	case s.hasFrequentLosses():
+	case hasGaps, s.hasFrequentLosses():
 		rate = pathprobe.Fast
 	default:
 		rate = pathprobe.Steady

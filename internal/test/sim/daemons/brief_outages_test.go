@@ -9,22 +9,21 @@ import (
 	"rhid/internal/monitoring/audit/journal"
 )
 
-// The report has each gap with its own length. The manual promises that from half a second, but the nodes miss up to a quarter of the
-// gaps of 0.8 to 1 s. The longer gaps are without BFD, which would move the service.
+// The report has each gap with its own length. The longer gaps are without BFD, which would move the service.
 func TestReportHasEachBriefOutage(t *testing.T) {
 	const ms = time.Millisecond
 	link := func(s *twoSites, on bool) { s.SilenceLink(s.Host("a1"), on) }
 	routers := func(s *twoSites, on bool) { s.StallRouter("a", on) }
 	for name, tt := range map[string]struct {
-		fault        func(*twoSites, bool)
-		network      string
-		gap, pause   time.Duration
-		gaps, missed int
+		fault      func(*twoSites, bool)
+		network    string
+		gap, pause time.Duration
+		gaps       int
 	}{
 		"a node's link":          {fault: link, network: "reflect", gap: 1300 * ms, pause: 2250 * ms, gaps: 5},
 		"the routers":            {fault: routers, network: "reflect", gap: 1600 * ms, pause: 3050 * ms, gaps: 4},
-		"a node's link, briefly": {fault: link, network: "reflect bfd", gap: 800 * ms, pause: 2250 * ms, gaps: 8, missed: 2},
-		"the routers, briefly":   {fault: routers, network: "reflect bfd", gap: 1000 * ms, pause: 3050 * ms, gaps: 8, missed: 2},
+		"a node's link, briefly": {fault: link, network: "reflect bfd", gap: 800 * ms, pause: 2250 * ms, gaps: 8},
+		"the routers, briefly":   {fault: routers, network: "reflect bfd", gap: 1000 * ms, pause: 3050 * ms, gaps: 8},
 	} {
 		t.Run(name, func(t *testing.T) {
 			playTwoSites(t, tt.network, func(s *twoSites) {
@@ -38,7 +37,7 @@ func TestReportHasEachBriefOutage(t *testing.T) {
 				outages := s.availability("").Outages
 				// The length is known to a probe interval at the steady rate, and a gap is never joined to the next.
 				isInexact := func(o journal.Period) bool { return (o.To.Sub(o.From) - tt.gap).Abs() > timing.LossConfirm }
-				if len(outages) < tt.gaps-tt.missed || len(outages) > tt.gaps || slices.ContainsFunc(outages, isInexact) {
+				if len(outages) != tt.gaps || slices.ContainsFunc(outages, isInexact) {
 					t.Errorf("clients have failed %d times for %v, and the report has %+v", tt.gaps, tt.gap, outages)
 				}
 			})
