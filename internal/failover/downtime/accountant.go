@@ -91,7 +91,7 @@ func (s *Accountant) Update(v *view.Service, in *Facts) {
 	isOutdated := s.loss.since.IsZero() && v.Within(s.shared.endedAt, timing.VerdictLag)
 	isShown := isDue && routes.isDisturbed && !isOutdated && failsForClients(v)
 	isAnnouncer := !in.Observed.AnnouncingSince.IsZero()
-	fails := lacksRoute || isShown || (isDue && routes.losesClients)
+	fails := lacksRoute || isShown || (isDue && (routes.losesClients || isStranded(v, in)))
 	if fails && s.failingSince.IsZero() && isAnnouncer {
 		s.addUnnoticed(v, in)
 	}
