@@ -171,7 +171,7 @@ func moveRow(service string, m journal.Move) []string {
 }
 
 func periodRow(service, kind string, p journal.Period) []string {
-	return []string{service, kind, p.From.Local().Format(time.DateTime), secondsText(p.Seconds), cmp.Or(p.Node, "-"), p.Cause}
+	return []string{service, kind, p.From.Local().Format(time.DateTime), secondsText(p.Seconds), cmp.Or(p.Node, "-"), p.Explain()}
 }
 
 func (r *AvailabilityReport) writeCSV(w *csv.Writer) error {
@@ -180,7 +180,7 @@ func (r *AvailabilityReport) writeCSV(w *csv.Writer) error {
 		const form = "2006-01-02T15:04:05.000Z07:00"
 		rows = append(rows, []string{
 			kind, spreadsheetText(service), p.From.Local().Format(form), p.To.Local().Format(form),
-			strconv.FormatFloat(p.Seconds, 'f', 3, 64), percent, spreadsheetText(p.Cause), spreadsheetText(p.Node),
+			strconv.FormatFloat(p.Seconds, 'f', 3, 64), percent, spreadsheetText(p.Explain()), spreadsheetText(p.Node),
 		})
 	}
 	addMove := func(kind, service string, m journal.Move) {

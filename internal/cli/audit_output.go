@@ -24,12 +24,13 @@ func printAudit(p page, history *journal.History, reader *journal.Reader) error 
 		}
 		return []string{h.Service, clock(h.From, "before"), p.endTime(h.From, h.To, "now"), periodText(h.From, h.To), holder}
 	})
-	streamTable(p, "SERVICE LAST-GOOD RESTORED OUTAGE FAILED", slices.Values(history.Outages), func(o journal.Outage) []string {
+	streamTable(p, "SERVICE LAST-GOOD RESTORED OUTAGE FAILED CAUSE", slices.Values(history.Outages), func(o journal.Outage) []string {
 		restored := p.endTime(o.LastGood, o.Restored, "unknown")
 		if o.Ongoing {
 			restored = "not yet"
 		}
-		return []string{o.Service, clock(o.LastGood, "-"), restored, secondsText(o.Seconds), cmp.Or(o.Node, "-")}
+		cause := cmp.Or(o.Blame.Describe(), o.Cause, "-")
+		return []string{o.Service, clock(o.LastGood, "-"), restored, secondsText(o.Seconds), cmp.Or(o.Node, "-"), cause}
 	})
 	return reader.Each(func(r *journal.Record) error {
 		_, err := io.WriteString(p, p.fold(r.Node+" "+eventText(&r.Event), "  | "))

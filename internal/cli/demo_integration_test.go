@@ -185,11 +185,11 @@ func TestDemo(t *testing.T) {
 			d := startDemo(t, system)
 			var rows []string
 			for _, scene := range []struct{ name, successor, cause string }{
-				{"dead server", "bj-2", "on bj-1"},
-				{"dead node", "bj-2", "bj-1 stopped responding"},
-				{"black hole", "bj-2", "did not answer on bj-1"},
+				{"dead server", "bj-2", "the proxy on bj-1 failed"},
+				{"dead node", "bj-2", "node bj-1 was lost"},
+				{"black hole", "bj-2", "bj-1 had the route but let no client in"},
 				{"drain", "bj-2", ""},
-				{"lost site", "sh-1", "stopped responding"},
+				{"lost site", "sh-1", `site \S+ was lost`},
 			} {
 				if scene.name == "black hole" && !system.hasNetwork() {
 					continue

@@ -14,6 +14,7 @@ import (
 
 	"rhid/internal/api/control"
 	"rhid/internal/api/controlhttp"
+	"rhid/internal/monitoring/audit/journal"
 	"rhid/internal/sys/duration"
 )
 
@@ -155,7 +156,7 @@ func eventText(e *control.Event) string {
 		code = " [" + e.Code + "]"
 	}
 	when := e.Time.Local().Format("2006-01-02 15:04:05.000 -0700")
-	text := fmt.Sprintf("%s %-9s %s: %s%s %s", when, e.Kind, e.Subject, e.What, code, e.Detail)
+	text := fmt.Sprintf("%s %-9s %s: %s%s %s", when, e.Kind, e.Subject, e.What, code, journal.Period{Cause: e.Detail, Blame: e.Blame}.Explain())
 	if !e.LastGood.IsZero() {
 		text += " (last good " + periodText(e.LastGood, e.Time) + " earlier)"
 	}

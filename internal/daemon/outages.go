@@ -44,7 +44,7 @@ func outagesSince(records []journal.Record, since, now time.Time) (all []control
 	for _, service := range journal.AvailabilityOf(records, since, now) {
 		for _, p := range service.Outages {
 			all = append(all, control.ServiceOutage{
-				Service: service.Service, From: p.From, Seconds: p.Seconds, Ongoing: !p.To.Before(now), Node: p.Node, Cause: p.Cause,
+				Service: service.Service, From: p.From, Seconds: p.Seconds, Ongoing: !p.To.Before(now), Node: p.Node, Cause: p.Explain(),
 			})
 		}
 	}

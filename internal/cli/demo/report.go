@@ -1,6 +1,7 @@
 package demo
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -71,7 +72,7 @@ func outageDuring(r result, outages []journal.Period) (total time.Duration, caus
 	for _, outage := range outages {
 		if outage.To.After(r.began) && !outage.To.After(r.end) {
 			total += time.Duration(outage.Seconds * float64(time.Second))
-			cause = outage.Cause
+			cause = cmp.Or(outage.Blame.Describe(), outage.Cause)
 		}
 	}
 	return total, cause

@@ -49,6 +49,7 @@ type Accountant struct {
 	account account
 	budget  budget
 	shared  sharedOutages
+	holders routeHolders
 
 	failingSince     time.Time // since when clients are certain to fail, and that counts towards the budget; zero otherwise
 	countingSince    time.Time // as before, whether or not it counts towards the budget
@@ -133,6 +134,7 @@ func (s *Accountant) continueOutage(v *view.Service) {
 
 // journal looks for the cause of the outages that the journal lacks, and records them when they are due.
 func (s *Accountant) journal(v *view.Service, in *Facts) {
+	s.holders.track(v)
 	book := &s.account.logbook
 	isOpen := !s.countingSince.IsZero()
 	if isOpen {
@@ -141,7 +143,11 @@ func (s *Accountant) journal(v *view.Service, in *Facts) {
 	mayGrow := s.lossCounts(v)
 	if mayGrow || len(book.pending) > 0 || !s.confirmedSince.IsZero() {
 		book.hadRoute = book.hadRoute || !s.announcedSince.IsZero() || !in.Observed.AnnouncingSince.IsZero()
-		book.diagnosis.observe(v, in)
+		onset := s.loss.since
+		if len(book.pending) > 0 {
+			onset = times.MinNonZero(onset, book.pending[0].from)
+		}
+		book.diagnosis.observe(v, in, s.holders, onset)
 	}
 	book.write(v, isOpen, mayGrow)
 	if !mayGrow && len(book.pending) == 0 && s.confirmedSince.IsZero() {

@@ -132,8 +132,8 @@ func (s *serviceLedger) blame(outages periods) {
 
 // chooseBlame chooses among the records of one outage, which are sorted by their start.
 //
-// A node knows its own proxy, servers and firewall best, and a drain is known to all. Otherwise the majority is right, because a node
-// that is cut off blames the others. A record that begins much later than the first one with a cause is about a later fault.
+// A node knows its own proxy, servers, firewall and routers best, and a drain is known to all. Otherwise the majority is right, because a
+// node that is cut off blames the others. A record that begins much later than the first one with a cause is about a later fault.
 func chooseBlame(records []outageRecord) control.Blame {
 	records = slices.DeleteFunc(slices.Clone(records), func(r outageRecord) bool { return r.Blame.Cause == "" })
 	if len(records) == 0 {
@@ -154,8 +154,7 @@ func chooseBlame(records []outageRecord) control.Blame {
 		voters[r.Blame][r.recorder] = true
 	}
 	weight := func(b control.Blame) int {
-		isOfHost := b.Cause == control.OutageOfServers || b.Cause == control.OutageOfProxy || b.Cause == control.OutageOfFirewall
-		if b.Cause == control.OutageOfDrain || (isOfHost && voters[b][b.Node]) {
+		if b.Cause == control.OutageOfDrain || (b.Cause != control.OutageOfNode && voters[b][b.Node]) {
 			return len(records) + 1
 		}
 		return len(voters[b])
