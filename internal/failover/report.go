@@ -133,6 +133,7 @@ func (s *service) trackDowntime(network *observed.Network) {
 		ProxyExited:        s.health.Exit != "",
 		LacksServers:       s.proxy.LacksActiveServers(),
 		OnBackups:          s.health.OnBackups(),
+		ServersFailSince:   s.proxy.ServersFailSince(),
 		ClientsFailToo:     s.health.ClientsFailToo(),
 		Disconnected:       s.export.Disconnected(),
 		ReconnectedAt:      s.evidence.ReconnectedAt(),

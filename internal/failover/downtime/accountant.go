@@ -40,6 +40,7 @@ type Facts struct {
 
 	FailedAt           time.Time // when the fault began that fails this node's health checks or links; zero if there is none
 	RecoveredAt        time.Time // when the health checks began to pass again, if they do
+	ServersFailSince   time.Time // since when its proxy's checks of the last servers have failed; zero if they pass
 	ReconnectedAt      time.Time // when Disconnected last ended
 	OtherProgramServes bool      // keepalived still has the VIP, so no route is due.
 }
@@ -258,11 +259,20 @@ func (s *Accountant) trackServers(v *view.Service, in *Facts) {
 	case !hasClients, v.Now.Sub(s.account.lastEnd()) < timing.VerdictLag: // The checks may only have been slower than the probes.
 	case in.LacksServers && !s.lackedServers:
 		s.addOwn(v, began, "the proxy on "+v.Node.Self()+" lost its servers")
+		s.addServerChecks(v, in)
 	case in.ClientsFailToo && !s.clientsFailedToo:
 		s.account.suspect(period{began, v.Now})
 	}
 	s.lackedServers = in.LacksServers
 	s.clientsFailedToo = in.ClientsFailToo
+}
+
+// addServerChecks adds the time that the proxy has needed to give its servers up. Each check of a silent server takes a whole timeout.
+func (s *Accountant) addServerChecks(v *view.Service, in *Facts) {
+	if !in.ServersFailSince.IsZero() {
+		earliest := times.Max(in.Observed.AnnouncingSince, v.Now.Add(-briefLimit(v)))
+		s.account.count(period{times.Max(in.ServersFailSince.Add(-timing.ServerFailure), earliest), v.Now})
+	}
 }
 
 // addOwn adds an outage that this node has seen itself, and that has just ended. It gossips a brief one.
