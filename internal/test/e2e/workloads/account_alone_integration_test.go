@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	accountRepair = 17 * sec // The faults that cut site a off end here, so that its records reach the report.
+	accountRepair = 17 * sec // A stalled router recovers here, so that its site's records reach the report.
 	accountEnd    = 27 * sec
 )
 
@@ -94,26 +94,24 @@ func faultsOfOneService() []accountedFault {
 }
 
 func faultsOfAllServices() []accountedFault {
-	untilRepair := func(begin, end func(*workloadLab)) func(*service) {
-		return func(s *service) {
-			begin(s.lab)
-			s.at(accountRepair)
-			end(s.lab)
-		}
-	}
-	forward := func(value string) func(*workloadLab) {
-		return func(l *workloadLab) { l.Node("router-a").Sysctl("net.ipv4.ip_forward", value) }
-	}
 	return []accountedFault{
 		{name: "haproxy-exits", cause: control.OutageOfProxy, strike: func(s *service) { s.lab.Node("a1").KillAll("haproxy") }},
 		{name: "haproxy-hangs", cause: control.OutageOfProxy, strike: func(s *service) { s.lab.Node("a1").Freeze("haproxy") }},
-		{name: "host-dies", cause: control.OutageOfNode, strike: func(s *service) {
-			s.lab.Blackhole("a1:eth1")
-			s.lab.daemons[s.lab.Node("a1")].Kill()
+		{name: "host-dies", cause: control.OutageOfNode, strike: func(s *service) { s.lab.powerOff("a1:eth1", "a1") }},
+		{name: "lost-site", cause: control.OutageOfSite, strike: func(s *service) { s.lab.powerOff("router-a:eth3", "a1", "a2") }},
+		{name: "stalled-router", cause: control.OutageOfRouters, strike: func(s *service) {
+			s.lab.Node("router-a").Sysctl("net.ipv4.ip_forward", "0")
+			s.at(accountRepair)
+			s.lab.Node("router-a").Sysctl("net.ipv4.ip_forward", "1")
 		}},
-		{name: "lost-site", cause: control.OutageOfSite, strike: untilRepair(
-			func(l *workloadLab) { l.Blackhole("router-a:eth3") }, func(l *workloadLab) { l.Unblackhole("router-a:eth3") })},
-		{name: "stalled-router", cause: control.OutageOfRouters, strike: untilRepair(forward("0"), forward("1"))},
+	}
+}
+
+// powerOff silences a link, and kills the daemons behind it.
+func (l *workloadLab) powerOff(link string, nodes ...string) {
+	l.Blackhole(link)
+	for _, node := range nodes {
+		l.daemons[l.Node(node)].Kill()
 	}
 }
 
