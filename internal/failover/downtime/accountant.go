@@ -142,7 +142,9 @@ func (s *Accountant) journal(v *view.Service, in *Facts) {
 		s.account.count(period{v.Now, v.Now})
 	}
 	mayGrow := s.lossCounts(v)
-	if mayGrow || len(book.pending) > 0 || !s.confirmedSince.IsZero() {
+	// A loss that is no longer brief may still prove to be an outage, at a time when its cause is no longer to be seen.
+	isUndecided := !s.confirmedSince.IsZero() || (!s.loss.isHarmless && v.Now.Sub(s.loss.since) < longestDetection(v))
+	if mayGrow || len(book.pending) > 0 || isUndecided {
 		book.hadRoute = book.hadRoute || !s.announcedSince.IsZero() || !in.Observed.AnnouncingSince.IsZero()
 		onset := s.loss.since
 		if len(book.pending) > 0 {
@@ -151,7 +153,7 @@ func (s *Accountant) journal(v *view.Service, in *Facts) {
 		book.diagnosis.observe(v, in, s.holders, onset)
 	}
 	book.write(v, isOpen, mayGrow)
-	if !mayGrow && len(book.pending) == 0 && s.confirmedSince.IsZero() {
+	if !mayGrow && len(book.pending) == 0 && !isUndecided {
 		book.forgetSigns()
 	}
 }
@@ -259,9 +261,11 @@ func (s *Accountant) trackServers(v *view.Service, in *Facts) {
 	case !hasClients, v.Now.Sub(s.account.lastEnd()) < timing.VerdictLag: // The checks may only have been slower than the probes.
 	case in.LacksServers && !s.lackedServers:
 		s.addOwn(v, began, "the proxy on "+v.Node.Self()+" lost its servers")
-		s.addServerChecks(v, in)
 	case in.ClientsFailToo && !s.clientsFailedToo:
 		s.account.suspect(period{began, v.Now})
+	}
+	if hasClients && in.LacksServers && !s.lackedServers {
+		s.addServerChecks(v, in)
 	}
 	s.lackedServers = in.LacksServers
 	s.clientsFailedToo = in.ClientsFailToo

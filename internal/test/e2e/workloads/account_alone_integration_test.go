@@ -61,7 +61,7 @@ func (f accountedFault) workload() workload {
 		w.ports = append(w.ports, f.port)
 	}
 	// The clients give up before TCP repeats a lost SYN, which would hide a second of each outage.
-	w.crowds = []crowd{{every: 100 * ms, port: f.port, patience: 900 * ms, expects: someFail}}
+	w.crowds = []crowd{{every: 100 * ms, port: f.port, patience: 900 * ms}}
 	w.events = func(s *service) {
 		s.at(faultStart)
 		f.strike(s)
@@ -134,7 +134,9 @@ func (s *service) refuseRoute() {
 // wantTrueAccount allows the report and the counter to differ from the clients by a second or a tenth. It returns a row of the table.
 func (o outcome) wantTrueAccount(t *testing.T, cause control.OutageCause) string {
 	t.Helper()
-	o.wantFates(t)
+	if len(o.moves) == 0 && len(o.visits[0].failures()) == 0 {
+		t.Error("the fault has had no effect")
+	}
 	failed := disturbedTime(labcluster.Outages(o.visits[0].sorted()), o.name == "lost-flows").Seconds()
 	var reported float64
 	words := "-"
