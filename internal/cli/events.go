@@ -156,7 +156,8 @@ func eventText(e *control.Event) string {
 		code = " [" + e.Code + "]"
 	}
 	when := e.Time.Local().Format("2006-01-02 15:04:05.000 -0700")
-	text := fmt.Sprintf("%s %-9s %s: %s%s %s", when, e.Kind, e.Subject, e.What, code, journal.Period{Cause: e.Detail, Blame: e.Blame}.Explain())
+	detail := journal.Period{Cause: e.Detail, Blame: e.Blame}.Explain()
+	text := fmt.Sprintf("%s %-9s %s: %s%s %s", when, e.Kind, e.Subject, e.What, code, detail)
 	if !e.LastGood.IsZero() {
 		text += " (last good " + periodText(e.LastGood, e.Time) + " earlier)"
 	}
