@@ -63,7 +63,7 @@ func Run(build Build, args []string, stdout, stderr io.Writer) int {
 	}
 	if !parsed || errors.As(err, new(usageError)) {
 		if asksForNagios(cmd, args) {
-			return unknownResult(err).print(stdout)
+			return unknownResult(err).write(stdout)
 		}
 		fmt.Fprintf(stderr, "rhid: %v\nusage: %s\n", err, cmd.UseLine())
 		return exitUsage

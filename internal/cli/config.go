@@ -305,10 +305,7 @@ The configurations for FRR and BIRD are tested on the real programs. The others
 				return usageError{err}
 			}
 			if secrets {
-				read := readBeside(configArgument(args))
-				o.Password = func(r config.Router) (string, error) { return routerPassword(r, read) }
-				o.BFDKey = func(b *config.BFD) (string, error) { return b.Key(read) }
-				o.OSPFPassword = func() (string, error) { return cfg.Kernel.OSPF.Password(read) }
+				includeSecrets(&o, cfg, configArgument(args))
 			}
 			text, err := routerconf.Write(cfg, o)
 			if err = cmp.Or(err, routerconf.CheckRanksHaveCosts(cfg, o)); err != nil {
@@ -334,6 +331,14 @@ The configurations for FRR and BIRD are tested on the real programs. The others
 		"with --via kernel: the IPv4 `subnet` of the router's interface, for an FRR router that has network statements")
 	cmd.Flags().BoolVar(&secrets, "secrets", false, "print the passwords of BGP and OSPF, and BFD keys for BIRD, from their files")
 	return cmd
+}
+
+// includeSecrets lets the routers' configuration have the passwords and keys of a configuration file.
+func includeSecrets(o *routerconf.Options, cfg *config.Config, file string) {
+	read := readBeside(file)
+	o.Password = func(r config.Router) (string, error) { return routerPassword(r, read) }
+	o.BFDKey = func(b *config.BFD) (string, error) { return b.Key(read) }
+	o.OSPFPassword = func() (string, error) { return cfg.Kernel.OSPF.Password(read) }
 }
 
 // addRouterFlags adds the flags of rhid config router that are options of the text.

@@ -194,8 +194,8 @@ func (n *guardedNode) wantOverridesAfterReload(subjects ...string) {
 
 func TestNoCutOfTheFileRemovesAnythingAtAStart(t *testing.T) {
 	dir := t.TempDir()
-	whole := startupText(dir, "", "")
-	whole = whole[:strings.Index(whole, "services:")] + "checks: {always: {type: file, path: /etc/hostname}}\nservices:\n" + guardedATM +
+	head, _, _ := strings.Cut(startupText(dir, "", ""), "services:")
+	whole := head + "checks: {always: {type: file, path: /etc/hostname}}\nservices:\n" + guardedATM +
 		"  - name: pos\n    check: always\n    vips:\n      - 10.255.0.20/32\n      - 10.255.0.21/32\ninclude: [more.yaml, \"*.conf\"]\n"
 	includes := []string{
 		writeNamesFile(t, dir, "more.yaml", "services: [{name: b, vips: [10.255.0.30/32], check: always}]\n"),

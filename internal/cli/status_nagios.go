@@ -62,8 +62,8 @@ func unknownResult(why error) pluginResult {
 	return pluginResult{state: pluginUnknown, summary: why.Error()}
 }
 
-// print writes the result, and returns its exit status.
-func (r pluginResult) print(w io.Writer) int {
+// write writes the result, and returns its exit status.
+func (r pluginResult) write(w io.Writer) int {
 	const omission = "There is more: see rhid status.\n"
 	var out strings.Builder
 	fmt.Fprintf(&out, "RHID %s: %s%s\n", r.state, pluginText(r.summary, maxPluginLineBytes), prefixed(" | ", r.performance))
@@ -135,7 +135,7 @@ func runStatusAsPlugin(cmd *cobra.Command, args []string) error {
 	default:
 		result = unknownResult(err)
 	}
-	if code := result.print(cmd.OutOrStdout()); code != 0 {
+	if code := result.write(cmd.OutOrStdout()); code != 0 {
 		return &exitError{code, nil}
 	}
 	return nil

@@ -73,7 +73,7 @@ func TestPluginIsCriticalOnlyForAPage(t *testing.T) {
 			atm.Evidence = []control.Evidence{{State: control.StateDown, Basis: tt.down}}
 		}
 		var out strings.Builder
-		code := judgeStatus(s, now).print(&out)
+		code := judgeStatus(s, now).write(&out)
 		state, _, _ := strings.Cut(tt.want, ":")
 		wantCode := map[string]int{"OK": 0, "WARNING": 1, "CRITICAL": 2, "UNKNOWN": 3}[state]
 		if first := checkPluginOutput(t, out.String()); !strings.HasPrefix(first, "RHID "+tt.want) || code != wantCode {
@@ -95,7 +95,7 @@ func withFailedServices(n int, text string) *control.Status {
 
 func TestPluginOutputIsBounded(t *testing.T) {
 	var out strings.Builder
-	judgeStatus(withFailedServices(1000, strings.Repeat("故障|\x1b", 500)), time.Now()).print(&out)
+	judgeStatus(withFailedServices(1000, strings.Repeat("故障|\x1b", 500)), time.Now()).write(&out)
 	first := checkPluginOutput(t, out.String())
 	for _, want := range []string{"RHID CRITICAL: no-holder service-0", "1000 of 1000 services are down", " down=1000;;;0;1000 "} {
 		if !strings.Contains(first, want) {
@@ -113,7 +113,7 @@ func FuzzPluginOutput(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, text string) {
 		var out strings.Builder
-		judgeStatus(withFailedServices(2, text), time.Now()).print(&out)
+		judgeStatus(withFailedServices(2, text), time.Now()).write(&out)
 		checkPluginOutput(t, out.String())
 		if strings.Contains(out.String(), "\nRHID ") {
 			t.Errorf("the text has begun a line: %q", &out)

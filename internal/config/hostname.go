@@ -45,7 +45,7 @@ func ownAddresses(host string) (addresses []netip.Addr) {
 	if own, err := os.Hostname(); err != nil || own != host {
 		return nil
 	}
-	all, _ := net.InterfaceAddrs() //nolint:errcheck // Without addresses, no node matches.
+	all, _ := net.InterfaceAddrs() //nolint:errcheck,forbidigo // This sends nothing. Without addresses, no node matches.
 	for _, a := range all {
 		if prefix, err := netip.ParsePrefix(a.String()); err == nil {
 			addresses = append(addresses, prefix.Addr())

@@ -17,7 +17,8 @@ func (h *Host) checkKeepalives(r *report) {
 	if !h.keepsConnections() {
 		return
 	}
-	lacking, err := addressesWithoutKeepalives(h.isClientOfVIP, func() { time.Sleep(keepaliveSetupTime) })
+	wait := func() { time.Sleep(keepaliveSetupTime) } //nolint:forbidigo // An examination has no context, and this wait is brief.
+	lacking, err := addressesWithoutKeepalives(h.isClientOfVIP, wait)
 	if err == nil { // checkListeners reports a kernel that cannot list sockets.
 		h.reportMissingKeepalives(r, lacking)
 	}
