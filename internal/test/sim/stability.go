@@ -21,6 +21,9 @@ const (
 	restAfter  = 20 * time.Second
 	maxChanges = 8
 
+	// flappingGaps is the number of gaps from which a host's link counts as one that keeps failing.
+	flappingGaps = 3
+
 	// togetherWindow is the time within which nodes count as returning together.
 	togetherWindow = 15 * time.Second
 )
@@ -50,6 +53,8 @@ type hostHistory struct {
 	faulty     bool        // clients have failed there for long enough to be noticed, and the fault remains
 	announces  bool        // it announces a healthy service, and its router has accepted the route
 	hadClients bool        // at the previous sample
+	linkGaps   int         // how often its own link has gone silent under its clients
+	inLinkGap  bool        // at the previous sample
 	changes    []time.Time // when it has changed its route in the last minute
 	order      orderHistory
 	loss       lossHistory
@@ -174,7 +179,9 @@ func (c *client) judgeMove() {
 	}
 	s.home = c.server
 	s.interrupted = false
-	s.moved = true
+	// A host whose link keeps failing can hand over only between two gaps, so the client's return to it does not use the move up.
+	returnsBetweenGaps := c.server != nil && c.server == s.lastServer && c.vip.history[c.server.index].linkGaps >= flappingGaps
+	s.moved = !returnsBetweenGaps
 }
 
 // judgeUnforcedMove judges a move for which there is no command, outage or repair.
@@ -294,6 +301,11 @@ func (v *VIP) trackHosts() {
 		if !history.failsSince.IsZero() {
 			history.failedAt = w.Now()
 		}
+		isInGap := h.unplugged && v.sentInVain(h)
+		if isInGap && !history.inLinkGap {
+			history.linkGaps++
+		}
+		history.inLinkGap = isInGap
 		if !v.hasOneAnnouncer() {
 			v.trackMember(h, fit)
 		}
