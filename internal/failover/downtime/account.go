@@ -48,7 +48,7 @@ type account struct {
 	counted   periods       // the recent ones among them
 	certain   periods       // those among the recent ones that count towards the budget too
 	suspected periods       // These count only towards the budget.
-	unseen    period        // the latest pause of this node's process
+	unseen    period        // the latest time in which this node was paused or cut off, and so could not see the clients
 	logbook   logbook
 
 	// budgetBegan is when clients were last served during a brief loss of probes. Nothing before it counts towards the budget.

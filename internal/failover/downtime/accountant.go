@@ -47,34 +47,44 @@ type Facts struct {
 
 // Accountant keeps the account of one service, with the state of its signs. The zero value has no downtime.
 type Accountant struct {
-	account account
-	budget  budget
-	shared  sharedOutages
-	holders routeHolders
+	account   account
+	budget    budget
+	shared    sharedOutages
+	holders   routeHolders
+	isolation isolation
 
-	failingSince     time.Time // since when clients are certain to fail, and that counts towards the budget; zero otherwise
-	countingSince    time.Time // as before, whether or not it counts towards the budget
-	firstExportAt    time.Time
-	startedAt        time.Time
-	announcedSince   time.Time // as of the previous evaluation
-	lastAnnounced    period    // the latest time in which this node announced
-	confirmedSince   time.Time // the start of a confirmed loss of probes
-	onBackupsSince   time.Time
-	clientsFailed    bool
-	hadFailed        bool
-	lastDeathAt      time.Time // when gossip last declared an announcer dead
-	lastHeartbeat    time.Time // of that node, until this one announces
-	pausedFor        time.Duration
-	updatedAt        time.Time
+	startedAt     time.Time
+	updatedAt     time.Time
+	failingSince  time.Time // since when clients are certain to fail, and that counts towards the budget; zero otherwise
+	countingSince time.Time // as before, whether or not it counts towards the budget
+
+	// These describe this node's route.
+	firstExportAt  time.Time
+	announcedSince time.Time // as of the previous evaluation
+	lastAnnounced  period    // the latest time in which this node announced
+
+	// These are the state of the signs that come from its proxy, its health checks and its clients.
 	exitedAt         time.Time // since when clients have come to this node's exited proxy
+	onBackupsSince   time.Time
+	hadFailed        bool
 	lackedServers    bool
+	clientsFailed    bool
 	clientsFailedToo bool
-	loss             probeLoss
-	lastLossEnded    time.Time
-	lastGapEnded     time.Time // of an outage that the steady rate of probes may miss
-	linkFailedAt     time.Time // when this node's own link was last seen to fail
-	cutOffSince      time.Time // since when another site that has a route answers no probe
-	cutOffEndedAt    time.Time
+	pausedFor        time.Duration
+
+	// These are the state of the signs that come from its probes.
+	loss           probeLoss
+	confirmedSince time.Time // the start of a confirmed loss of probes
+	lastLossEnded  time.Time
+	lastGapEnded   time.Time // of an outage that the steady rate of probes may miss
+	flowsLostSince time.Time // since when some node's survey has found lost flows
+	linkFailedAt   time.Time // when this node's own link was last seen to fail
+
+	// These are the state of the signs that come from its peers.
+	lastDeathAt   time.Time // when gossip last declared an announcer dead
+	lastHeartbeat time.Time // of that node, until this one announces
+	cutOffSince   time.Time // since when another site that has a route answers no probe
+	cutOffEndedAt time.Time
 }
 
 // Update adds the present state to the account, and journals the outages that this node has seen itself.
@@ -84,31 +94,27 @@ func (s *Accountant) Update(v *view.Service, in *Facts) {
 	s.firstExportAt = in.Observed.FirstExportAt
 	s.trackPause(v, in)
 	s.continueOutage(v)
-	routes := surveyRoutes(v, in)
-	hasBegun := !in.Observed.FirstExportAt.IsZero() && !in.OtherProgramServes
-	isDue := hasBegun && !v.DrainedEverywhere() && (!routes.allAreUnhealthy || !isUnderMaintenance(v))
-	lacksRoute := isDue && routes.allAreUnhealthy
 	s.shared.collect(v, &s.account)
-	// The nodes' verdicts outlast a brief outage, whose end the probes have measured.
-	isOutdated := s.loss.since.IsZero() && v.Within(s.shared.endedAt, timing.VerdictLag)
-	isShown := isDue && routes.isDisturbed && !isOutdated && failsForClients(v)
+	routes := surveyRoutes(v, in)
+	now := s.assess(v, in, routes)
+	isBlind := s.isolation.track(v, in, now.fails || routes.allAreUnhealthy, &s.account)
 	isAnnouncer := !in.Observed.AnnouncingSince.IsZero()
-	fails := lacksRoute || isShown || (isDue && (routes.losesClients || isStranded(v, in)))
-	if fails && s.failingSince.IsZero() && isAnnouncer {
+	if now.fails && s.failingSince.IsZero() && isAnnouncer {
 		s.addUnnoticed(v, in)
 	}
-	s.trackExit(v, lacksRoute && in.ProxyExited && isAnnouncer)
+	s.trackExit(v, now.lacksRoute && in.ProxyExited && isAnnouncer)
 	s.trackServers(v, in)
-	s.trackLoss(v, in, isDue, isShown)
+	s.trackLoss(v, in, now.isDue, now.isShown)
 	s.trackShortGaps(v, in)
 	s.trackCutOff(v, in)
 	s.trackFailedCheck(v, in)
 	s.trackTakeover(v, in)
 	s.trackFailingClients(v)
 	s.trackConfirmedLoss(v, in)
+	s.trackLostFlows(v, now.isShown)
 
-	v.TrackSince(&s.countingSince, s.lacksService(v, in, routes) || fails)
-	v.TrackSince(&s.failingSince, fails)
+	v.TrackSince(&s.countingSince, (s.lacksService(v, in, routes) || now.fails) && !isBlind)
+	v.TrackSince(&s.failingSince, now.fails)
 	s.journal(v, in)
 	s.announcedSince = in.Observed.AnnouncingSince
 	if isAnnouncer {
@@ -120,6 +126,28 @@ func (s *Accountant) Update(v *view.Service, in *Facts) {
 		openSince = times.MinNonZero(openSince, s.loss.since)
 	}
 	s.budget.judge(&v.Clock, limits, s.account.forBudget(period{openSince, v.Now}), !openSince.IsZero())
+}
+
+// assessment is what the present observations say about the clients.
+type assessment struct {
+	isDue      bool // The service should be served: it has begun, and no operator has taken it out.
+	lacksRoute bool // It is due, and no healthy node has a route.
+	isShown    bool // The evidence for the service's state shows failing clients.
+	fails      bool // Some lasting sign shows that clients fail, and counts towards the budget.
+}
+
+func (s *Accountant) assess(v *view.Service, in *Facts, r routes) (a assessment) {
+	hasBegun := !in.Observed.FirstExportAt.IsZero() && !in.OtherProgramServes
+	a.isDue = hasBegun && !v.DrainedEverywhere() && (!r.allAreUnhealthy || !isUnderMaintenance(v))
+	if !a.isDue {
+		return a
+	}
+	a.lacksRoute = r.allAreUnhealthy
+	// The nodes' verdicts outlast a brief outage, whose end the probes have measured.
+	isOutdated := s.loss.since.IsZero() && v.Within(s.shared.endedAt, timing.VerdictLag)
+	a.isShown = r.isDisturbed && !isOutdated && failsForClients(v)
+	a.fails = a.lacksRoute || a.isShown || r.losesClients || isStranded(v, in)
+	return a
 }
 
 // continueOutage adds the time since the previous evaluation, if clients were failing then.

@@ -24,7 +24,7 @@ func (s *Accountant) lacksService(v *view.Service, in *Facts, r routes) bool {
 		return false
 	}
 	isCutOff := v.HasUnheardNode() && (in.Disconnected || !in.Network.LinkFailedAt.IsZero())
-	nobodyAnswers := !isCutOff && in.Observed.AllPaths((*observed.Path).RouteLost)
+	nobodyAnswers := !isCutOff && !s.loss.isHarmless && in.Observed.AllPaths((*observed.Path).RouteLost)
 	lacksRoute := r.allAreUnhealthy || (!r.hasHealthyRoute && (nobodyAnswers || v.DrainedEverywhere()))
 	if !in.Observed.FirstExportAt.IsZero() {
 		return s.hasOnlyBackups(v, in, r) || lacksRoute
@@ -124,6 +124,15 @@ func (s *Accountant) trackConfirmedLoss(v *view.Service, in *Facts) {
 			s.account.count(period{s.confirmedSince, v.Now})
 		}
 		s.confirmedSince = time.Time{}
+	}
+}
+
+// trackLostFlows counts the time that the nodes have needed to agree that a share of the flows is lost. A survey begins only after a probe
+// has been lost, and must wait for its own answers, so even its first result is late.
+func (s *Accountant) trackLostFlows(v *view.Service, isShown bool) {
+	v.TrackSince(&s.flowsLostSince, v.LosesFlows())
+	if isShown && s.failingSince.IsZero() && v.Now.Sub(s.flowsLostSince) < longestDetection(v) {
+		s.account.count(period{s.flowsLostSince.Add(-2 * timing.LossNoticed), v.Now})
 	}
 }
 
