@@ -32,6 +32,7 @@ func (s *Analyser) ForSearch(own *Own, order *services.Decision) (e search.Evide
 		e.ProbesLost = e.ProbesLost || found.lost
 		e.Dark = e.Dark || found.dark
 		e.Reached = e.Reached && found.worksHere
+		e.Recurs = e.Recurs || s.lossVerdicts[vip].isFrequent
 		e.Delivered = e.Delivered && !s.path(vip).ReturningSince.IsZero()
 		if found.worksHere && found.unreachedFrom != "" && own.Act.Rank == 0 {
 			e.Unreached = fmt.Sprintf("%s was unreachable from %s, although the routers had a path there", vip, found.unreachedFrom)

@@ -95,6 +95,8 @@ type Evidence struct {
 	Reached bool
 	// Delivered means that this node's own probes come back to it, or that its clients are assumed to be served.
 	Delivered bool
+	// Recurs means that this node's probes are lost briefly again and again, so that their success may be only a pause.
+	Recurs bool
 	// Replaces means that a backup in this site is drained or stopping, so this node's route is meant to take its clients.
 	Replaces bool
 	// Connections means that established connections work at this node, even if new connections fail.

@@ -51,8 +51,12 @@ func (m *Machine) AwaitsListener() bool {
 }
 
 // worksHere reports whether this node's own route has been seen to work for loss_time. The node's own probes show no more than that packets
-// reach this host. So they do not count if packets reached the host during the fault too.
+// reach this host. So they do not count if packets reached the host during the fault too. The pause between two gaps of a
+// recurring fault does not call off a handover either.
 func (t *transition) worksHere() bool {
+	if t.in.Recurs && t.in.Role == Leaving {
+		return false
+	}
 	networkRepaired := t.in.Delivered && !t.StepDown.Arrived
 	works := t.in.Role.hasRoute() && !t.Attempt.Uncovers && (t.in.Reached || networkRepaired)
 	return works && t.clock.Elapsed(t.seen.worksSince, t.in.LossTime)
