@@ -519,7 +519,7 @@ func redundancyRows() []Row {
 				Meaning: "另一站点的所有节点同时短暂失联，已达三次或以上。不超过一秒的中断不会引起切换。最后一次中断 30 秒后告警结束。",
 				Advice:  "请网络团队检查该线路及其两端的路由器。",
 			},
-			Links: []string{"reference/failure-cases.md#the-line-between-the-sites-goes-silent"},
+			Links: []string{"reference/failure-cases.md#the-wan-link-is-interrupted"},
 		},
 		{
 			Code: "node-dead", Severity: Warning, Scope: ClusterWide, Headline: Healthy, FromDrift: false,
