@@ -3,6 +3,7 @@ package doclinks
 import (
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -82,19 +83,44 @@ func TestOnlyTheUpgradePageNamesReleases(t *testing.T) {
 	}
 }
 
-// TestTranslationsAgree checks that both languages have the same commands, files, output and alarms.
+const fencedExample = "(?ms)^```(?:console|yaml|\\w+ fragment)\n.*?\n```"
+
+// TestTranslationsAgree checks that both languages have the same commands, files, output, keys and alarms.
 func TestTranslationsAgree(t *testing.T) {
-	examples := regexp.MustCompile("(?ms)^```(?:console|yaml|\\w+ fragment)\n.*?\n```")
+	examples := regexp.MustCompile(fencedExample)
+	commandsAndKeys := regexp.MustCompile("(?m)^\\| (?:`[^|]+` )?\\|(?: `[^|]+` \\|)?")
 	alarms := regexp.MustCompile("(?m)^\\| `[^|]+\\| (?:critical|warning|info) ")
 	for page, untranslated := range map[string]*regexp.Regexp{
 		"README": examples, "docs/getting-started/start": examples, "docs/getting-started/production": examples,
 		"docs/getting-started/how-it-works": examples, "docs/getting-started/two-data-centres": examples,
-		"docs/getting-started/pilot": examples, "docs/reference/alarms": alarms,
+		"docs/getting-started/pilot": examples, "docs/reference/alarms": alarms, "docs/reference/essentials": commandsAndKeys,
 	} {
 		english := untranslated.FindAllString(testfile.Read(t, testfile.Root(t), page+".md"), -1)
 		chinese := untranslated.FindAllString(testfile.Read(t, testfile.Root(t), page+".zh.md"), -1)
 		if diff := cmp.Diff(english, chinese); diff != "" || len(english) == 0 {
 			t.Errorf("%s (-English +Chinese):\n%s", page, diff)
+		}
+	}
+}
+
+// The Chinese page has only the commonest jobs. Each of them must have all examples of an English job, which the labs run.
+// The other jobs must have a link to the English page.
+func TestTranslatedJobsAgree(t *testing.T) {
+	examples := regexp.MustCompile(fencedExample + `|^    [^\n]+`)
+	chinesePage := testfile.Read(t, testfile.Root(t), "docs/how-to/jobs.zh.md")
+	untranslated := strings.Split(testfile.Read(t, testfile.Root(t), "docs/how-to/jobs.md"), "\n## ")
+	for section := range strings.SplitSeq(chinesePage, "\n## ") {
+		chinese := examples.FindAllString(section, -1)
+		i := slices.IndexFunc(untranslated, func(english string) bool { return slices.Equal(examples.FindAllString(english, -1), chinese) })
+		if i < 0 {
+			t.Errorf("no section of jobs.md has the same examples as this one of jobs.zh.md:\n%s", section)
+			continue
+		}
+		untranslated = slices.Delete(untranslated, i, i+1)
+	}
+	for _, section := range untranslated {
+		if anchor := anchors("## " + section)[0]; !strings.Contains(chinesePage, "(jobs.md#"+anchor+")") {
+			t.Errorf("jobs.zh.md neither translates jobs.md#%s nor links to it", anchor)
 		}
 	}
 }
