@@ -4,6 +4,7 @@ package manual
 
 import (
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -20,7 +21,16 @@ func TestReadme(t *testing.T) {
 	deb := testfile.Only(t, filepath.Join(hostlab.BuildPackages(t, "package"), "*.deb"))
 	r := startTutorial(t, deb, "lb-bj-1", "lb-bj-2")
 
-	r.ReadPage("../../../../README.md", 7)
+	// The reader would save the file that the README shows above this heading, but here `rhid init` must write it.
+	const path, heading = "../../../../README.md", "\n## Set up a new pair\n"
+	introduction, steps, _ := strings.Cut(testfile.Read(t, ".", path), heading)
+	steps = r.Read(steps)
+	if r.Typed < 7 {
+		t.Fatalf("%d commands were found in the README", r.Typed)
+	}
+	if r.Update {
+		testfile.Write(t, path, introduction+heading+steps, 0o644)
+	}
 	wantRest(r)
 }
 
