@@ -3,40 +3,32 @@
 package clientwatch
 
 import (
-	"context"
 	"runtime"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"golang.org/x/sys/unix"
-
-	"rhid/internal/sys/sockets"
 )
 
 // BenchmarkCost reports the share of a core that the watcher's thread and the whole process take, and the heap's growth.
 // The process includes the load and the kernel's filter. Each iteration is a second, so use -benchtime 5x.
-// "polling" lists the established sockets ten times a second, as rhid 0.4.0 did.
 func BenchmarkCost(b *testing.B) {
 	for _, c := range []struct {
 		name string
 		rate int // new connections a second
 		mode Mode
-		poll bool
 	}{
-		{"rest", 0, Off, false}, {"watch/idle", 0, Packets, false}, {"polling/idle", 0, Off, true},
-		{"rest/load", 10_500, Off, false}, {"watch/load", 10_500, Packets, false}, {"polling/load", 10_500, Off, true},
+		{"rest", 0, Off}, {"watch/idle", 0, Packets},
+		{"rest/load", 10_500, Off}, {"watch/load", 10_500, Packets},
 	} {
 		b.Run(c.name, func(b *testing.B) {
 			r := newRig(b, "")
 			exchange := r.shortConnections()
 			heap := liveHeap()
-			switch {
-			case c.poll:
-				r.pollSockets()
-			case c.mode == Off:
+			if c.mode == Off {
 				r.run(func() {})
-			default:
+			} else {
 				r.watch(vip4, c.mode, web)
 			}
 			threadClock := int32(^r.thread<<3 | 6) // pthread_getcpuclockid(3)
@@ -83,19 +75,6 @@ func liveHeap() float64 {
 	var stats runtime.MemStats
 	runtime.ReadMemStats(&stats)
 	return float64(stats.HeapAlloc)
-}
-
-func (r *rig) pollSockets() {
-	ctx, cancel := context.WithCancel(context.Background())
-	thread := make(chan int)
-	done := r.host.start(func() {
-		thread <- unix.Gettid()
-		for ; ctx.Err() == nil; time.Sleep(Interval) {
-			must(0, sockets.EachTCP(sockets.Established, func(sockets.Socket) {}))
-		}
-	})
-	r.thread = <-thread
-	r.t.Cleanup(func() { cancel(); <-done })
 }
 
 // shortConnections returns a function that plays both ends of a connection with one request, in the client's namespace.

@@ -10,7 +10,7 @@ import (
 	"rhid/internal/sys/sockets"
 )
 
-// The probes here have the form that release 0.5.0 sends. They are written out, so that a change of a constant fails the test.
+// The probes here have the form that the latest release sends. They are written out, so that a change of a constant fails the test.
 func TestIsProbe(t *testing.T) {
 	const (
 		addresses4 = "0a000002 c0000201"

@@ -28,10 +28,9 @@ defaults
 `
 )
 
-// proxyCheck returns the health check that `rhid init` writes. It spells out the defaults, which 0.10.0 did not have yet.
+// proxyCheck returns the health check that `rhid init` writes.
 func proxyCheck(service int) string {
-	return fmt.Sprintf("{type: haproxy, socket: %s, backend: s%d, watch_servers: true, watch_maxconn: true, watch_exit: true}",
-		proxySocket, service)
+	return fmt.Sprintf("{type: haproxy, socket: %s, backend: s%d}", proxySocket, service)
 }
 
 // startWithProxies starts two nodes. Each has one HAProxy, with two servers for each service.
