@@ -27,7 +27,11 @@ const commandsPageHead = "# Commands\n\n" +
 
 // TestCommandsPage checks that the manual's page of commands agrees with their help.
 func TestCommandsPage(t *testing.T) {
-	want := renderCommandsPage(newRootCmd(testBuild), essentials.Read(t, "../../docs").Commands)
+	essential := essentials.Read(t, "../../docs").Commands
+	// The production page also needs the two commands that set up the hosts.
+	essential["rhid push-files"] = true
+	essential["rhid prepare-host"] = true
+	want := renderCommandsPage(newRootCmd(testBuild), essential)
 	if *update {
 		if err := os.WriteFile(commandsPageFile, []byte(want), 0o644); err != nil {
 			t.Fatal(err)
