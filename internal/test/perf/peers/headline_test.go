@@ -48,7 +48,7 @@ type headlineFault struct {
 var headlineFaults = []headlineFault{
 	{name: "HAProxy is killed", inject: (*failoverBench).killProxy, every: time.Millisecond, isEvent: true},
 	{name: "HAProxy hangs", inject: (*failoverBench).freezeProxy, every: probeInterval},
-	{name: "the host goes silent", inject: (*failoverBench).silenceHost, every: probeInterval},
+	{name: "the host becomes unreachable", inject: (*failoverBench).silenceHost, every: probeInterval},
 	{name: "the host's firewall drops the VIP", inject: (*failoverBench).dropVIP, every: probeInterval},
 	{name: "connections reset by a drain", countLosses: (*failoverBench).moveConnections},
 }
@@ -62,7 +62,7 @@ func TestHeadline(t *testing.T) {
 // keepalived's adverts play no part in it, so one setting is enough.
 func TestBusyProxy(t *testing.T) {
 	terminals := terminalCount(t)
-	crowded := message.NewPrinter(language.English).Sprintf("HAProxy is killed with %d terminals", terminals)
+	crowded := message.NewPrinter(language.English).Sprintf("HAProxy is killed with %d long-lived connections", terminals)
 	compareOutages(t, "busy-proxy", headlineContenders[:2], []headlineFault{
 		{name: crowded, inject: (*failoverBench).killProxy, every: probeInterval, isEvent: true, terminals: terminals},
 	})
