@@ -146,9 +146,9 @@ func pathProblem(p *replication.Peer, profile membership.Profile, now time.Time)
 func (c *Cluster) keyProblem(ids []string, now time.Time) (ProblemCode, string) {
 	switch {
 	case c.replicator.Sync.IsDistrusted(now) && c.replicator.Sync.WasAccepted: // the key was accepted before
-		return ProblemAccused, "its peers take this node for dead; it may be short of CPU time, or its packets may not reach them"
+		return ProblemAccused, "the other nodes consider this node dead; it may be short of CPU time, or its packets may not reach them"
 	case c.replicator.Sync.IsDistrusted(now):
-		return ProblemIdentity, "peers trust another key for this node and reject it (there: rhid keys trust " + c.s.Self + ")"
+		return ProblemIdentity, "the other nodes trust another key for this node and reject it (there: rhid keys trust " + c.s.Self + ")"
 	case len(ids) == 0 && len(c.replicator.Peers) > 0:
 		return ProblemInsecure, "gossip has no key: any host that reaches its port can withdraw every VIP"
 	case len(ids) > 1:

@@ -8,7 +8,7 @@
 
 # This section says how the nodes find each other, detect failures and hand services over.
 cluster:
-  # A node accepts only peers with the same cluster name, which keeps two clusters from merging by mistake.
+  # A node accepts only nodes with the same cluster name, which keeps two clusters from merging by mistake.
   # (default rhid)
   name: rhid
   # Gossip uses this port, over both UDP and TCP. It must be the same on every node. (default 7946)
@@ -23,7 +23,7 @@ cluster:
   # 50 ms between the nodes, or 40 ms if `cluster.loss_time` is below 0.7 s. `lan` allows 150 ms and `wan` 500 ms,
   # and both notice a failure later. (fast, lan, wan; default fast)
   detection: fast
-  # A starting node listens for its peers for up to this long, so that it does not announce a service that is
+  # A starting node listens for the others for up to this long, so that it does not announce a service that is
   # active elsewhere. The default is 3 to 20 s, depending on `cluster.detection`.
   settle_timeout: 0s
   # This decides who may take services over when the nodes lose contact. With `announce`, each side may announce
@@ -57,8 +57,8 @@ cluster:
   # Path probes or service probes must be lost for this long before rhid moves a service. A shorter time ends an
   # outage sooner, but lets a brief disturbance cause a failover. (default 2s)
   loss_time: 2s
-  # In a planned move, the old node waits up to this long for path probes to prove that traffic reaches its
-  # successor. Make it longer than the routers' advertisement intervals between the sites. (default 35s)
+  # In a planned move, the old node waits up to this long for path probes to prove that traffic reaches the next
+  # node. Make it longer than the routers' advertisement intervals between the sites. (default 35s)
   convergence_time: 35s
   # This decides what the old node does if `cluster.convergence_time` passes without that proof. With `guarded`,
   # it withdraws its route, and announces again if no node answers. With `hold`, it keeps the route, and so risks
@@ -307,9 +307,9 @@ kernel:
   # this long before it takes over. By default it does not wait, because OSPF notices a dead host later than
   # gossip does.
   witness_hold: 3s
-  # With `next_hop: tier`, this reserves the first of `kernel.tiers` for a standby that replaces a silent node in
-  # its own site, so that clients do not wait for the dead interval. Rank 0 then has the second tier, as in
-  # `tiers: [5, 10, 100, 200]`. It takes effect only if `kernel.ospf.dead_interval` is set.
+  # With `next_hop: tier`, this reserves the first of `kernel.tiers` for a standby that replaces an unreachable
+  # node in its own site, so that clients do not wait for the dead interval. Rank 0 then has the second tier, as
+  # in `tiers: [5, 10, 100, 200]`. It takes effect only if `kernel.ospf.dead_interval` is set.
   takeover_tier: false
   # This tells rhid how the routing daemon's adjacency with the routers is set up.
   ospf:
@@ -330,12 +330,12 @@ kernel:
     # The routers run this software, so their configuration is printed in its language. (frr, bird, cisco, huawei,
     # h3c, nxos, eos, junos)
     router_vendor: frr
-    # The routers keep the routes of a silent host for this long, unless BFD notices it first. Hellos are sent four
-    # times as often. Write `40s` if the routers must keep OSPF's default timers. If you state nothing, rhid prints
-    # and assumes 4 s.
+    # The routers keep the routes of an unreachable host for this long, unless BFD notices it first. Hellos are sent
+    # four times as often. Write `40s` if the routers must keep OSPF's default timers. If you state nothing, rhid
+    # prints and assumes 4 s.
     dead_interval: 4s
-    # With this, the routing daemon and the routers watch their adjacency with BFD, which notices a silent host
-    # within a second. By default there is no BFD.
+    # With this, the routing daemon and the routers watch their adjacency with BFD, which notices an unreachable
+    # host within a second. By default there is no BFD.
     bfd:
       # Both ends send a BFD packet this often. If they differ, the slower one applies. (default 300ms)
       interval: 300ms
@@ -634,16 +634,16 @@ nodes:
     # The other nodes send their gossip to this address of the host. It is also what `self` stands for in health
     # checks and listeners. An IPv4 address is the default for `nodes.router_id`. (required)
     address: 10.1.0.11
-    # The node's routes carry this number in a large community, by which its peers recognise them. The default is
-    # its position in `nodes`, counted from 1, so set it if a router's policy matches on it.
+    # The node's routes carry this number in a large community, by which the other nodes recognise them. The default
+    # is its position in `nodes`, counted from 1, so set it if a router's policy matches on it.
     id: 1
     # The node belongs to this AS instead of `bgp.asn`, for example because each site has its own.
     asn: 65010
     # This is the node's BGP identifier. The default is `bgp.router_id`, or else its address. A node whose address
     # is IPv6 therefore needs one.
     router_id: 10.1.0.11
-    # Peers accept this node only if it signs with this key, which `rhid keys show` prints. Without it, they trust
-    # the first key that they see.
+    # The other nodes accept this node only if it signs with this key, which `rhid keys show` prints. Without it,
+    # they trust the first key that they see.
     public_key: "11qYAYKxCrfVS/7TyWQHOg7hcvPapiMlrwIaaPcHURo="
     # This is how many services the node should announce besides those whose main node it is. At that number,
     # equally healthy nodes with room are preferred, but the node still takes a service that would otherwise be
@@ -1619,8 +1619,8 @@ services:
       ramp: 0s
     # This decides what happens when the health check fails on every node. `withdraw` removes the route. `keep`
     # leaves the last route in place at the worst rank, in case the check is wrong. `announce` also lets a failed
-    # node start to announce if no node does. The default is `withdraw` for a node without peers, and in a few other
-    # cases (docs/reference/failure-cases.md). (withdraw, keep, announce; default keep)
+    # node start to announce if no node does. The default is `withdraw` for a single node, and in a few other cases
+    # (docs/reference/failure-cases.md). (withdraw, keep, announce; default keep)
     all_down: keep
     # This keeps a node that fails again and again on standby, so that clients are not moved back and forth.
     damping:

@@ -70,7 +70,7 @@ var remedies = map[Code]string{
 	CodeDrained:     "rhid undrain",
 	CodeStopping:    "the daemon is started again",
 	CodeNotInOrder:  "it is added to the service's order",
-	CodeRefused:     "every peer lists the node and trusts its key",
+	CodeRefused:     "every other node lists this one and trusts its key",
 	CodeCutOff:      "its path probes reach the active node",
 	CodeSteppedDown: "you run rhid failback, standby probes pass its firewall again, " +
 		"or its listener, health check, router session or link recovers",

@@ -69,7 +69,7 @@ func (d *decider) decideTakeover(s Service, group []Candidate, self Candidate, o
 		out.Reason = Reason{Code: CodeRefused, Evidence: fmt.Sprintf("%s; and the routers show that %s announces", d.in.Refused, routed)}
 	case d.in.Unsynced:
 		out.Verdict = Withdraw
-		out.Reason = Reason{Code: CodeRefused, Evidence: d.in.Refused}.and("peers may announce the service or have drained it")
+		out.Reason = Reason{Code: CodeRefused, Evidence: d.in.Refused}.and("other nodes may announce the service, or may have drained it")
 	case self.state.Code == CodeRefused && slices.ContainsFunc(out.Candidates, active): // in another site
 		out.Verdict = Withdraw
 		out.Reason = Reason{Code: CodeRefused, Evidence: d.in.Refused}.and("announced by " + names(out.Candidates, active))
@@ -127,7 +127,7 @@ func (d *decider) decideHandover(s Service, o overrides, group []Candidate, self
 		d.decideAfterLocalFailure(s, self, missing, out)
 	case missing != "":
 		out.Verdict = Hold
-		out.Reason = Reason{Code: CodeHandover, Evidence: "announces until these are exported: " + missing}.replacing(self.Reason)
+		out.Reason = Reason{Code: CodeHandover, Evidence: "keeps its route until it is replaced by " + missing}.replacing(self.Reason)
 	case out.Draining && !self.state.Waited:
 		out.Verdict = Hold
 		out.Reason = self.Reason
@@ -148,7 +148,7 @@ func pendingSuccessors(group, all []Candidate) string {
 	converged := func(c Candidate) bool { return c.Chosen && c.state.Announcing && c.state.Converged }
 	missing := names(all, func(c Candidate) bool { return c.Chosen && c.Fitness > Stuck && !converged(c) })
 	if missing == "" && !slices.ContainsFunc(all, converged) {
-		return cmp.Or(names(all, chosen), "no node yet")
+		return cmp.Or(names(all, chosen), "another node")
 	}
 	return missing
 }
@@ -166,13 +166,13 @@ func (d *decider) decideAfterLocalFailure(s Service, self Candidate, missing str
 		// The same fault may hit the successor a moment later, so the last active node must not withdraw yet.
 		out.Verdict = Hold
 		out.Degraded = true
-		why := "unhealthy, but announces until these are exported: " + missing
+		why := "unhealthy, but keeps its route until it is replaced by " + missing
 		out.Reason = Reason{Code: CodeHandover, Evidence: why}.replacing(self.Reason)
 	case s.KeepDown && !self.state.Waited:
 		// It may also hit nodes that already announce: all would withdraw at once, each relying on the others.
 		out.Verdict = Hold
 		out.Degraded = true
-		why := "unhealthy, but announces for drain_time in case the other nodes fail too"
+		why := "unhealthy, but keeps its route for a moment (drain_time), in case the other nodes fail too"
 		out.Reason = Reason{Code: CodeHandover, Evidence: why}.replacing(self.Reason)
 	default:
 		out.Verdict = Withdraw

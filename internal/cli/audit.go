@@ -57,7 +57,7 @@ func newAuditVerifyCmd() *cobra.Command {
 				p.say("%s in %s, from %s to %s. The last is %d, with the hash %s",
 					count(c.Records, "record"), count(c.Files, "file"), timestamp(c.From), timestamp(c.To), c.Last, c.Hash)
 				if c.BackfilledFiles > 0 {
-					p.say("Recovered from peers: %s in %s.", count(c.BackfilledRecords, "record"), count(c.BackfilledFiles, "file"))
+					p.say("Recovered from other nodes: %s in %s.", count(c.BackfilledRecords, "record"), count(c.BackfilledFiles, "file"))
 				}
 				if c.UnchainedFiles > 0 {
 					p.say("That hash does not cover the recovered files, because the journal does not list them yet.")

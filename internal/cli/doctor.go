@@ -159,7 +159,7 @@ func (e *examination) askDaemon(cmd *cobra.Command, m *model.Model) {
 	}
 	if m != nil && m.Digest != e.status.Config.Digest {
 		e.add(control.SeverityWarning, "not-reloaded", "rhid config diff "+doctor.Quote(e.file),
-			e.file+" differs from the configuration in force, which is the one that was examined")
+			e.file+" differs from the running configuration, which is the one that was examined")
 	}
 }
 

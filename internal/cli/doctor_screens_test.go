@@ -161,12 +161,12 @@ func networkIncidents() map[string]incident {
 			first: "PROBLEM isolated on e1", faulty: "e1", nodes: "e2=dead w1=dead w2=dead", unprobed: true,
 			found: []control.Finding{hostFinding("e1", "ospf-adjacency", "no-adjacency", "no neighbour is heard", "rhid config router")},
 			alarms: westIsLost + `node-dead e2 about=e2: stopped responding
-				isolated e1: several nodes are configured, but no peer is reachable
+				isolated e1: several nodes are configured, but no other node answers
 				neighbour-down/no-adjacency ospfd: it has lost its last OSPF neighbour`,
 		},
 		"rebooted-with-a-closed-firewall": {
 			first: "PROBLEM isolated on e1", faulty: "e1", nodes: "e2=unknown w1=unknown w2=unknown", unprobed: true,
-			alarms: "isolated e1: several nodes are configured, but no peer is reachable",
+			alarms: "isolated e1: several nodes are configured, but no other node answers",
 		},
 		"stranger": {
 			first: "PROBLEM vip-stranger for vip 10.255.0.10/32",
@@ -188,10 +188,10 @@ func fromEveryPeer(code, detail string) (lines string) {
 
 func disagreements() map[string]incident {
 	const undecryptable, onlyTCP = "no gossip key of this node decrypts its messages", "it answers over TCP but not over UDP"
-	const alone = "isolated e1: several nodes are configured, but no peer is reachable\n"
+	const alone = "isolated e1: several nodes are configured, but no other node answers\n"
 	return map[string]incident{
 		"old-key-here": {
-			first: "PROBLEM wrong-key on e1: no peer accepts", faulty: "e1", nodes: "e2=unknown w1=unknown w2=unknown", unprobed: true,
+			first: "PROBLEM wrong-key on e1: no other node accepts", faulty: "e1", nodes: "e2=unknown w1=unknown w2=unknown", unprobed: true,
 			alarms: alone + fromEveryPeer("wrong-key", undecryptable),
 		},
 		"old-key-there": {

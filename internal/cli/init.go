@@ -26,10 +26,10 @@ a file.
 With --ospf frr or --ospf bird, the VIPs go into OSPF through that daemon on each
 host. rhid then needs the interfaces instead of routers and AS numbers. It writes
 an OSPF key, a configuration for each host and for each site's routers, and a
-script that prepares a host. rhid.yaml then states the link, so later commands
-need no flags for it. For an area in each site, write --area bj=10,sh=20.
+script that prepares a host. rhid.yaml has the OSPF settings, so later commands
+need no flags for them. For an area in each site, write --area bj=10,sh=20.
 
-With --haproxy and the servers behind it, rhid also writes haproxy.cfg, and the
+With --haproxy and the backend servers, rhid also writes haproxy.cfg, and the
 health check asks HAProxy on its socket. A server without a port gets each
 connection at the port that the client has used. Without --haproxy, the check
 connects to the service's first port, and so may reach a server each second.
@@ -51,7 +51,8 @@ Several sites or services can share only one default value. For more, write
 the names: --port 8001,8002 for two services is refused as ambiguous.
 
 A service's takeover order is its main node, the spares of that site, the site's
-other nodes, and then the other sites. A spare is no service's main node.
+other nodes, and then the other sites. A spare is a node that is not the main node
+of any service.
 
 The routers accept the /24 or /64 around each VIP, so that a later service there
 needs no change at a router; --allow chooses other ranges. If a node or a router

@@ -201,8 +201,8 @@ func newDrainCmd() *cobra.Command {
 reach no other healthy node, or if a later rhid switch names it. Draining a
 service or group without naming a node withdraws it from all nodes.
 
-With --wait the command ends with status 0 once it is safe to stop
-what was drained, and with 1 when it is not after that time.
+With --wait, the command exits with status 0 as soon as it is safe to stop what
+was drained. It exits with status 1 if that is still not safe when the time is up.
 
 New connections keep working where another node can serve. In a move within one
 LAN, established connections stay on the drained node: --wait says how many
@@ -259,7 +259,7 @@ func newFreezeCmd() *cobra.Command {
 		Use:   "freeze",
 		Short: "Suspend preemption and fail-back; failover still happens",
 		Long: `Keep each service on its active node while that node can serve. This suspends
-the moves that no fault forces, such as fail-backs and the steps of a shift.
+all moves that are not failovers, such as fail-backs and the steps of a shift.
 A failed node is still replaced. A later rhid drain, switch or failback also
 moves services, because the later operator override wins.`,
 		Args: cobra.NoArgs,

@@ -25,8 +25,8 @@ group:NAME@NODE, or group:NAME for a group where it is active now;
 several fail together. --each goes through all nodes or sites, one after the
 other. With --config the plan is made from the file alone, with every node healthy;
 otherwise from the state of the cluster as the daemon knows it. For each service that
-moves it estimates how long clients would wait, and names the faults that no move
-can cure with its nodes.
+would move, the plan estimates how long clients would wait. It also names the faults
+that a move between the service's nodes would not fix.
 
 The exit status is 1 if a service or a DNS name would be lost, or a node would be
 over its capacity. It is also 1 if a service would move to a standby that standby

@@ -51,11 +51,11 @@ func printOutageEstimates(w page, effects []services.Effect) {
 			printOutage(w, "hung proxy or failed health check", shared.FailedCheck)
 		}
 		if silent := shared.SilentServers; silent != (services.Outage{}) {
-			w.say("  servers fail: up to %.1f s if they refuse connections and %.1f s if they go silent, noticed by %s%s",
+			w.say("  servers fail: up to %.1f s if they refuse connections and %.1f s if they do not answer, noticed by %s%s",
 				float64(shared.RefusingServers.TotalMS)/1000, float64(silent.TotalMS)/1000,
 				silent.DetectedBy, prefixed("; to shorten it: ", silent.Advice))
 		}
-		printOutage(w, "silent host", shared.SilentHost)
+		printOutage(w, "unreachable host", shared.SilentHost)
 		if shared.AfterMoveMS > 0 {
 			w.say("  just after another move: up to %.1f s more, because OSPF routers drop an update that follows sooner (kernel.spacing)",
 				float64(shared.AfterMoveMS)/1000)

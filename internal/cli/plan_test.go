@@ -29,7 +29,7 @@ services:
 	}{
 		{"plan --fail site:a -c", "LOST: no majority is left", exitNo},
 		{"plan --fail node:a1 -c", "a1   a2    moves", 0},
-		{"plan --fail node:a1 -c", "silent host: up to 4.5 s, noticed by OSPF's dead interval", 0},
+		{"plan --fail node:a1 -c", "unreachable host: up to 4.5 s, noticed by OSPF's dead interval", 0},
 		{"plan --fail node:a1 -c", "just after another move: up to 1.1 s more", 0},
 		{"plan --fail node:a1 -o json -c", `"after_move_ms": 1100`, 0},
 		{"plan --each node -c", "None of these 4 failures would lose a service.\n", 0},

@@ -14,7 +14,7 @@ import (
 
 // addYesFlag adds --yes to a command that calls confirm. What says what the flag permits.
 func addYesFlag(cmd *cobra.Command, what string) {
-	cmd.Flags().BoolP("yes", "y", false, "do not ask before "+what+"; required for that without a terminal")
+	cmd.Flags().BoolP("yes", "y", false, "do not ask before "+what+"; needed for that without an interactive terminal")
 }
 
 func hasYesFlag(cmd *cobra.Command) bool {

@@ -34,16 +34,17 @@ FILE, to which it logs in by their names:
 A program for which you have no file is left alone. The nodes validate the files,
 so this machine needs neither root, nft nor HAProxy.
 
-It goes node by node, begins with the fewest connections, and verifies each. At
-the first harm every node returns to its previous files; a node that this command
-can no longer reach does that by itself. It reloads a program only where that does
-not run with its file already. Run as root on a node, it also keeps copies of the
-files in the same directory of every node.
+The command updates and verifies one node at a time, beginning with the node that
+has the fewest connections. If a step harms a service, every node returns to its
+previous files. A node that this command can no longer reach does that by itself.
+A program is reloaded only if it does not already run with the new file. If root
+runs the command on a node, it also copies the files into the same directory on
+every node.
 
 Without FILE, it updates the nodes of the running cluster. If the file monitor-host
-names a host, it also gives the Prometheus there their list. The nodes' names are
-written to the file nodes. On a machine that is not a node, it asks one of those
-for the configuration.
+names a host, it also sends the list of nodes to Prometheus on that host. It writes
+the nodes' names to a file called "nodes". On a machine that is not a node, it asks
+one of the nodes in that file for the configuration.
 
 The exit status is 1 if a host was not updated, and 2 if the files were refused
 and nothing was changed.`,

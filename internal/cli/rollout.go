@@ -37,20 +37,21 @@ func newRolloutCmd() *cobra.Command {
 	var flags rolloutFlags
 	cmd := &cobra.Command{
 		Use:   "rollout [FILE]",
-		Short: "Bring every node to one configuration, over ssh",
+		Short: "Apply one configuration to every node, over ssh",
 		Long: `Validates FILE (/etc/rhid/rhid.yaml, or else ./rhid.yaml), shows what changes, and
 applies it node by node, standbys first. Each step waits until the services are
-verified. At the first harm every node returns to its previous file; if this
-command is killed, the nodes do that by themselves. A new service that is not
-reached stays configured, and the exit status is 1. So does a new or restarted
-node that could not take over.
+verified. If a step harms a service, every node returns to its previous file. If
+this command is killed, the nodes do that by themselves.
+
+Two faults give the exit status 1, but the change stays: a new service that clients
+cannot reach, and a new or restarted node that would be unable to take over.
 
 It copies included files, DNS client files and templates, and gives a node the
 secrets and certificates that it lacks. It starts new nodes, stops removed ones,
 and drains a node around a restart. It logs in to each node's address.
 
---dry-run lists all that the routers need, and -o wide adds the changed lines of their
-configuration. The rollout itself ends with what is left to do there.`,
+--dry-run lists the changes that the routers need, and -o wide adds the changed lines
+of their configuration. A real rollout ends by listing what is left to do on them.`,
 		Example: "  rhid rollout rhid.yaml --dry-run\n  rhid rollout --restart --from 10.1.0.11 --ssh 'ssh -l admin' --sudo\n" +
 			"  rhid rollout --revision 7 --why CHG1234",
 		Args: cobra.MaximumNArgs(1),

@@ -26,8 +26,8 @@ func newStatusCmd() *cobra.Command {
 		Short: "Show the services, alarms, nodes, routes and sessions",
 		Long: `Shows the state of each service: up, degraded (served, but without a standby or not
 everywhere), down or unverified. The faults come first, each with the alarms that it
-explains and with advice. Healthy rows are summarised if they would fill the screen: name a
-section to see all of it. The exit status is 1 when any node has an alarm.
+causes and with advice. Healthy rows are summarised if they would fill the screen. To see
+all rows, name a section. The exit status is 1 when any node has an alarm.
 
 -o wide has more columns. THIS-NODE is the role of the node that you asked, and
 TAKEN-OVER counts the services that a node announces without being their main node.
@@ -39,15 +39,15 @@ TAKEN-OVER counts the services that a node announces without being their main no
 unfinished handovers. A service is "unverified" while neither a probe nor a client shows
 that each of its ports works; its note says what is missing.
 
-"servers" asks every node for the servers behind its HAProxy, and counts their
-connections. The exit status is 1 if one is down, or if a node has no reading. With
---wait, it ends when every node shows that the servers of --empty have no connection
-and take no new one, and that those of --up pass their checks. Give each by its name,
-its address or a subnet.
+"servers" asks every node for the backend servers of its HAProxy, and counts their
+connections. The exit status is 1 if a server is down, or if a node has no statistics.
+With --wait, the command waits until every node shows that the servers in --empty have
+no connection and accept no new one, and that the servers in --up pass their checks.
+Specify each server by its name, its address or a subnet.
 
 "standbys" shows whether each standby would accept clients.
-With --wait it ends a routine job: it waits until every standby has been tested again,
-and exits 1 unless each of them could take over. Alarms then do not count.
+Run it with --wait as the last step of a change. It then waits until every standby has
+been tested again, and exits 1 unless each of them could take over. It ignores alarms.
 
 "names" shows the DNS server, and the state of each site for each steered name.
 

@@ -96,7 +96,7 @@ type Config struct {
 
 // Cluster configures membership, gossip and failure detection.
 type Cluster struct {
-	// A node accepts only peers with the same cluster name, which keeps two clusters from merging by mistake.
+	// A node accepts only nodes with the same cluster name, which keeps two clusters from merging by mistake.
 	Name string `yaml:"name" default:"rhid"`
 
 	// Gossip uses this port, over both UDP and TCP. It must be the same on every node.
@@ -115,7 +115,7 @@ type Cluster struct {
 	// notice a failure later.
 	Detection string `yaml:"detection" default:"fast" enum:"fast,lan,wan"`
 
-	// A starting node listens for its peers for up to this long, so that it does not announce a service that is active elsewhere.
+	// A starting node listens for the others for up to this long, so that it does not announce a service that is active elsewhere.
 	// The default is 3 to 20 s, depending on [`cluster.detection`](#clusterdetection).
 	SettleTimeout time.Duration `yaml:"settle_timeout" max:"10m"`
 
@@ -154,7 +154,7 @@ type Cluster struct {
 	// but lets a brief disturbance cause a failover.
 	LossTime time.Duration `yaml:"loss_time" default:"2s" min:"300ms" max:"1m"`
 
-	// In a planned move, the old node waits up to this long for path probes to prove that traffic reaches its successor. Make it
+	// In a planned move, the old node waits up to this long for path probes to prove that traffic reaches the next node. Make it
 	// longer than the routers' advertisement intervals between the sites.
 	ConvergenceTime time.Duration `yaml:"convergence_time" default:"35s" min:"1s" max:"10m"`
 
@@ -348,8 +348,8 @@ type Kernel struct {
 	// takes over. By default it does not wait, because OSPF notices a dead host later than gossip does.
 	WitnessHold time.Duration `yaml:"witness_hold" max:"1h"`
 
-	// With `next_hop: tier`, this reserves the first of [`kernel.tiers`](#kerneltiers) for a standby that replaces a silent node in
-	// its own site, so that clients do not wait for the dead interval. Rank 0 then has the second tier, as in
+	// With `next_hop: tier`, this reserves the first of [`kernel.tiers`](#kerneltiers) for a standby that replaces an unreachable
+	// node in its own site, so that clients do not wait for the dead interval. Rank 0 then has the second tier, as in
 	// `tiers: [5, 10, 100, 200]`. It takes effect only if `kernel.ospf.dead_interval` is set.
 	TakeoverTier bool `yaml:"takeover_tier"`
 
@@ -549,8 +549,8 @@ type Node struct {
 	// listeners. An IPv4 address is the default for [`nodes.router_id`](#nodesrouter_id).
 	Address netip.Addr `yaml:"address" required:"true"`
 
-	// The node's routes carry this number in a large community, by which its peers recognise them. The default is its position in
-	// `nodes`, counted from 1, so set it if a router's policy matches on it.
+	// The node's routes carry this number in a large community, by which the other nodes recognise them. The default is its
+	// position in `nodes`, counted from 1, so set it if a router's policy matches on it.
 	ID uint32 `yaml:"id" min:"1"`
 
 	// The node belongs to this AS instead of [`bgp.asn`](#bgpasn), for example because each site has its own.
@@ -560,8 +560,8 @@ type Node struct {
 	// is IPv6 therefore needs one.
 	RouterID netip.Addr `yaml:"router_id"`
 
-	// Peers accept this node only if it signs with this key, which `rhid keys show` prints. Without it, they trust the first key
-	// that they see.
+	// The other nodes accept this node only if it signs with this key, which `rhid keys show` prints. Without it, they trust the
+	// first key that they see.
 	PublicKey string `yaml:"public_key"`
 
 	// This is how many services the node should announce besides those whose main node it is. At that number, equally healthy nodes
@@ -670,7 +670,7 @@ type Service struct {
 
 	// This decides what happens when the health check fails on every node. `withdraw` removes the route. `keep` leaves
 	// the last route in place at the worst rank, in case the check is wrong. `announce` also lets a failed node start
-	// to announce if no node does. The default is `withdraw` for a node without peers, and [in a few other
+	// to announce if no node does. The default is `withdraw` for a single node, and [in a few other
 	// cases](failure-cases.md#every-node-fails).
 	AllDown string `yaml:"all_down" default:"keep" former:"withdraw" enum:"withdraw,keep,announce"`
 

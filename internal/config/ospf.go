@@ -11,12 +11,13 @@ import (
 type OSPF struct {
 	OSPFLink `yaml:",inline"` // A site or a node may differ; see Config.OSPFLinkOf.
 
-	// The routers keep the routes of a silent host for this long, unless BFD notices it first. Hellos are sent four times as often.
+	// The routers keep the routes of an unreachable host for this long, unless BFD notices it first.
+	// Hellos are sent four times as often.
 	// Write `40s` if the routers must keep OSPF's default timers. If you state nothing, rhid prints and assumes 4 s.
 	DeadInterval time.Duration `yaml:"dead_interval" min:"2s" max:"1h"`
 
-	// With this, the routing daemon and the routers watch their adjacency with BFD, which notices a silent host within a second. By
-	// default there is no BFD.
+	// With this, the routing daemon and the routers watch their adjacency with BFD, which notices an unreachable host within a
+	// second. By default there is no BFD.
 	BFD *OSPFBFD `yaml:"bfd"`
 
 	// The first line of this file is the key with which the routing daemon and the routers authenticate their OSPF packets.

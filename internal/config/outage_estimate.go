@@ -318,7 +318,8 @@ func warnOfFutileTakeovers(cfg *Config, doc *strict.Document) {
 		}
 		if obstacle := cfg.takeoverObstacle(s, s.Order[0], s.Order[1]); !named[obstacle] {
 			named[obstacle] = true
-			doc.Errorf(strict.Path{"services", i}, "if %s goes silent, clients wait for the BGP hold time of %s, because %s, or use BFD",
+			doc.Errorf(strict.Path{"services", i},
+				"if %s becomes unreachable, clients wait for the BGP hold time of %s, because %s, or use BFD",
 				s.Order[0], cfg.StaleRouteTime(s.Order[0]), obstacle)
 		}
 	}

@@ -133,7 +133,8 @@ func warnOfLongDeadInterval(cfg *Config, doc *strict.Document) {
 		}
 		if obstacle := cfg.ospfTakeoverObstacle(s, s.Order[0], s.Order[1]); !named[obstacle] {
 			named[obstacle] = true
-			doc.Errorf(strict.Path{"services", i}, "if %s goes silent, clients wait for OSPF's dead interval of %s, because %s, or use BFD",
+			doc.Errorf(strict.Path{"services", i},
+				"if %s becomes unreachable, clients wait for OSPF's dead interval of %s, because %s, or use BFD",
 				s.Order[0], ospf.Dead(), obstacle)
 		}
 	}

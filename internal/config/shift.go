@@ -16,7 +16,7 @@ func (s *Service) ShiftObstacle() string {
 	case s.HasVia(ViaKernel) && !s.DNSOnly():
 		return "it needs via: [bgp], because kernel routes (OSPF) carry no weights"
 	case s.AnnouncersN() != 1 || s.Scope == "site":
-		return "it needs announcers: 1 and scope: cluster; use link_bandwidth to weight several announcers"
+		return "it needs announcers: 1 and scope: cluster; use link_bandwidth to weight several active nodes"
 	default:
 		return ""
 	}

@@ -105,7 +105,7 @@ func (d *Daemon) lookUpOrigins(ctx context.Context, finder *readback.OriginFinde
 	found, err := finder.Find(limited, vips)
 	took = time.Since(began)
 	if err != nil {
-		d.log.Debug("looking for strangers' OSPF routes failed", "error", err)
+		d.log.Debug("looking for foreign OSPF routes failed", "error", err)
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
 		return took, true

@@ -34,7 +34,7 @@ type removalError struct {
 }
 
 func (e *removalError) Error() string {
-	return fmt.Sprintf("it removes %s, and confirm_removals is in force; correct the file, or run rhid reload --yes if that is meant", e.named)
+	return fmt.Sprintf("it removes %s, and confirm_removals is on; correct the file, or run rhid reload --yes if that is meant", e.named)
 }
 
 // refuseRemovals returns an error if next needs a confirmation to replace from. It guards both a reload and a start.

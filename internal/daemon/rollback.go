@@ -54,7 +54,7 @@ func (x *reloader) finishRollback(r *preparedReload, err error) {
 	x.rollback = nil
 	event := control.Event{Kind: "daemon", Subject: x.model().Self.Name, Code: control.AlarmConfig}
 	if err != nil {
-		x.lastErr = "the reload was not confirmed, but stays in force because the rollback was refused: " + err.Error()
+		x.lastErr = "the reload was not confirmed, but stays in effect because the rollback was refused: " + err.Error()
 		event.What = "rollback-refused"
 		event.Detail = x.lastErr
 		x.lastGood.save(x.model().Config, "")

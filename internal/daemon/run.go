@@ -173,7 +173,7 @@ func (d *Daemon) leave(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	if err := d.cluster.Leave(ctx, "stopped"); err != nil {
-		d.log.Warn("peers may have missed the leave message", "error", err)
+		d.log.Warn("other nodes may have missed the leave message", "error", err)
 	}
 }
 

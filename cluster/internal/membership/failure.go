@@ -67,7 +67,7 @@ func (t *Table) Step(now time.Time) {
 		default:
 			// A node that is stopping or has just restarted answers too, until the next join.
 			if p.LastSeen.Sub(p.suspectedAt) > 2*t.RejoinInterval() && !t.Gossip.RemovedBy(p.Node.Name, now) {
-				t.events.Raise(events.Accused, p.Node.Name, "", "peers report that it is dead, but it responds to this node")
+				t.events.Raise(events.Accused, p.Node.Name, "", "other nodes report that it is dead, but it responds to this node")
 			}
 			t.Gossip.RequestReply(p.Node.Name, now, t.Profile.Silence())
 		}

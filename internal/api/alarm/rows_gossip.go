@@ -90,7 +90,7 @@ func gossipRows() []Row {
 			Grade:   GradeProblem, Command: readRunbook,
 			English: Text{
 				Title:   "A running node is reported dead",
-				Meaning: "Peers report a node as dead, although it responds.",
+				Meaning: "Other nodes report a node as dead, although it responds.",
 				Advice: "The likely causes are a host that stalls, or a broken path between two nodes. `rhid status nodes` shows " +
 					"which nodes reach each other.",
 			},
@@ -161,8 +161,8 @@ func gossipRows() []Row {
 			Follows: nil,
 			Grade:   GradeProblem, Command: readRunbook,
 			English: Text{
-				Title:   "A peer's version is incompatible",
-				Meaning: "A peer has no version of the gossip protocol in common with this node.",
+				Title:   "Another node's version is incompatible",
+				Meaning: "Another node has no version of the gossip protocol in common with this one.",
 				Advice:  "Upgrade rhid on the node that has the older version.",
 			},
 			Chinese: Text{
@@ -193,7 +193,7 @@ func gossipRows() []Row {
 			Grade:   GradeProblem, Command: acceptFromNodes("udp", "{gossip-port}"),
 			English: Text{
 				Title:   "Heartbeats over UDP are lost",
-				Meaning: "A peer answers heartbeats over TCP only, or too late.",
+				Meaning: "Another node answers heartbeats over TCP only, or too late.",
 				Advice:  "The likely cause is a firewall. Open the gossip port (7946 by default) for UDP between the nodes.",
 			},
 			Chinese: Text{
@@ -206,7 +206,7 @@ func gossipRows() []Row {
 				{
 					Cause: CauseRoundTrip, Grade: GradeProblem,
 					Command: "grep -n detection /etc/rhid/rhid.yaml # set it as the evidence says, and restart each node",
-					English: "The round trip to the peer is too long for the heartbeat. Set `cluster.detection` to the value that the alarm " +
+					English: "The round trip to that node is too long for the heartbeat. Set `cluster.detection` to the value that the alarm " +
 						"names, and restart each node.",
 					Chinese: "到对等节点的往返时间超过了心跳的时限。请按告警的提示设置 `cluster.detection`，并逐个重启节点。",
 				},
@@ -218,7 +218,7 @@ func gossipRows() []Row {
 			Grade:   GradeProblem, Command: readRunbook,
 			English: Text{
 				Title:   "Large packets are lost",
-				Meaning: "A peer responds, but large packets are lost on the path to it.",
+				Meaning: "Another node responds, but large packets are lost on the path to it.",
 				Advice: "The likely cause is a link with a smaller MTU. Allow ICMP \"packet too big\" messages between the hosts, or " +
 					"lower the interface's MTU.",
 			},

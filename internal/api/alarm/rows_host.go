@@ -10,8 +10,8 @@ func hostRows() []Row {
 			Follows: nil,
 			Grade:   GradeWarning, Command: readRunbook,
 			English: Text{
-				Title: "The configuration is not in force",
-				Meaning: "The configuration file is not in force. A reload was refused or rolled back, or the node started from its last good " +
+				Title: "The configuration is not applied",
+				Meaning: "The configuration file is not applied. A reload was refused or rolled back, or the node started from its last good " +
 					"configuration.",
 				Advice: "Run `rhid config check` on the file, correct the errors, and roll it out.",
 			},
@@ -157,8 +157,8 @@ func hostRows() []Row {
 			Grade:   GradeWarning, Command: "timedatectl set-ntp true",
 			English: Text{
 				Title: "A clock is off",
-				Meaning: "A node's clock differs from those of its peers. That affects timestamps, and the end of operator overrides that " +
-					"were set with `--for`.",
+				Meaning: "A node's clock differs from those of the other nodes. That affects timestamps, and the end of operator overrides " +
+					"that were set with `--for`.",
 				Advice: "Repair the time synchronisation (NTP) on that node.",
 			},
 			Chinese: Text{

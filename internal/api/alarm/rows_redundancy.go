@@ -71,7 +71,7 @@ func redundancyRows() []Row {
 			Follows: causesOfUnusableNode(),
 			Grade:   GradeProblem, Command: explainService,
 			English: Text{
-				Title: "A route does not spread",
+				Title: "A route does not propagate",
 				Meaning: "The node announces the service, but its route does not reach another node's routers. That other node has taken " +
 					"over, or announces a backup route.",
 				Advice: "Check the import filters of the node's routers, and the links and filters between the sites. If the alarm outlasts " +
@@ -296,8 +296,8 @@ func redundancyRows() []Row {
 			Grade:   GradeProblem, Command: readRunbook,
 			English: Text{
 				Title: "Connections may not survive a move",
-				Meaning: "A move may reset connections, because `keep_connections: true` cannot be set up, a peer does not answer through " +
-					"the tunnel, the firewall drops or translates forwarded packets, or a listener refuses them. VIPs are still announced.",
+				Meaning: "A move may reset connections, because `keep_connections: true` cannot be set up, another node does not answer " +
+					"through the tunnel, the firewall drops or translates forwarded packets, or a listener refuses them. VIPs are still announced.",
 				Advice: "Make the correction that the alarm names. `rhid doctor` on the node prints the command.",
 			},
 			Chinese: Text{
@@ -339,8 +339,8 @@ func redundancyRows() []Row {
 				{
 					Cause: CauseTunnelSilent, Grade: GradeProblem,
 					Command: acceptFromNodes("udp", "{tunnel-port}"),
-					English: "The peer is running but does not answer through the tunnel. Open the tunnel's UDP port between the nodes, and check " +
-						"the peer's configuration.",
+					English: "The other node is running but does not answer through the tunnel. Open the tunnel's UDP port between the nodes, " +
+						"and check that node's configuration.",
 					Chinese: "对等节点在运行，但未通过隧道应答。请在节点之间放行隧道的 UDP 端口，并检查对等节点的配置。",
 				},
 			},
@@ -367,9 +367,9 @@ func redundancyRows() []Row {
 			Grade:   GradeProblem, Command: explainService,
 			English: Text{
 				Title: "A planned move is blocked",
-				Meaning: "A planned move cannot finish, because there is no successor or nothing shows that it is reachable. The old node " +
-					"keeps its route.",
-				Advice: "Do not stop the old node. Repair a successor or the path to it, and then repeat the drain, switch or failback.",
+				Meaning: "A planned move cannot finish, because no node can take over, or because nothing shows that the next node is " +
+					"reachable. The old node keeps its route.",
+				Advice: "Do not stop the old node. Repair a standby or the path to it, and then repeat the drain, switch or failback.",
 			},
 			Chinese: Text{
 				Title:   "交接受阻",
@@ -419,8 +419,8 @@ func redundancyRows() []Row {
 			Grade:   GradeProblem, Command: explainService,
 			English: Text{
 				Title:   "A move was undone",
-				Meaning: "The service was unreachable at the successor, so the old node has taken it back, even if it is drained.",
-				Advice:  "Do not stop the old node. Repair the successor, or repeat the command to try the next node.",
+				Meaning: "The service was unreachable at the new node, so the old node has taken it back, even if it is drained.",
+				Advice:  "Do not stop the old node. Repair the new node, or repeat the command to try another one.",
 			},
 			Chinese: Text{
 				Title:   "切换已撤销",
@@ -509,10 +509,10 @@ func redundancyRows() []Row {
 			Follows: nil,
 			Grade:   GradeProblem, Command: readRunbook,
 			English: Text{
-				Title: "The line between two sites keeps going silent",
-				Meaning: "All nodes of another site have gone silent together for a moment, three times or more. A gap of up to a second " +
-					"moves nothing. The alarm ends 30 s after the last gap.",
-				Advice: "Have the network team check the line, and the routers at its ends.",
+				Title: "The WAN link between two sites keeps failing",
+				Meaning: "All nodes of another site have been unreachable for a moment, three times or more. A gap of up to a second " +
+					"moves no service. The alarm ends 30 s after the last gap.",
+				Advice: "Ask the network team to check the WAN link, and the routers at its ends.",
 			},
 			Chinese: Text{
 				Title:   "站点间线路反复中断",
@@ -548,7 +548,7 @@ func redundancyRows() []Row {
 			Follows: []Rule{{SameNode, []string{"wrong-key", "wrong-identity", "wrong-cluster", "protocol-version"}}},
 			Grade:   GradeOwnCheck, Command: reachNode,
 			English: Text{
-				Title: "A node stays away",
+				Title: "A node is absent for a long time",
 				Meaning: "For 15 minutes, rhid has been stopped on a node or has not been heard from there, so that node can take " +
 					"nothing over. The alarm is not raised while the node or its site is drained.",
 				Advice: "Start rhid on that host. If it does not start, `journalctl -u rhid` there says why. If the host is meant " +
@@ -715,8 +715,8 @@ func redundancyRows() []Row {
 			Follows: []Rule{{SameNode, []string{"isolated", "link-down"}}},
 			Grade:   GradeWarning, Command: "rhid status servers",
 			English: Text{
-				Title: "A server is down",
-				Meaning: "HAProxy's check of a server has failed for 20 s, or the service has no active server left. " +
+				Title: "A backend server is down",
+				Meaning: "HAProxy's check of a backend server has failed for 20 s, or the service has no active server left. " +
 					"A server that is in maintenance, draining or has the weight 0 raises no alarm.",
 				Advice: "Call the team that runs the server. `rhid status servers` shows its address, and which servers carry the clients.",
 			},

@@ -13,13 +13,14 @@ func trafficRows() []Row {
 				Title:   "No node announces the service",
 				Meaning: "No router has a route from any node, so clients cannot reach the service.",
 				Advice: "The alarm names each node's fault. If a node has failed, repair the service there. If it is unable to announce, " +
-					"check its router session, and with OSPF whether the host's prefix list permits the VIP. If it is drained, run `rhid undrain`.",
+					"check its router session, and with OSPF whether the host's prefix list permits the VIP. " +
+					"If the whole service is drained, run `rhid undrain`.",
 			},
 			Chinese: Text{
 				Title:   "无节点发布",
 				Meaning: "服务中断：没有路由器收到任何节点的路由，客户端无法访问。",
 				Advice: "告警列出了每个节点的故障。节点故障时，修复其上的服务；无法发布时，检查它与路由器的会话，" +
-					"使用 OSPF 时还要检查主机的前缀列表是否允许该 VIP；已排空时，执行 `rhid undrain`。",
+					"使用 OSPF 时还要检查主机的前缀列表是否允许该 VIP；整个服务已排空时，执行 `rhid undrain`。",
 			},
 			Variants: []Variant{{
 				Cause: CauseChecksFail, Grade: GradeProblem, Command: explainService,

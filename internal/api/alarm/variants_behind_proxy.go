@@ -65,7 +65,7 @@ func behindProxyVariants() []Variant {
 	}, {
 		Cause: CauseNoActiveServers, Grade: GradeProblem, Command: "rhid status servers",
 		EnglishTitle: "No node has an active server", ChineseTitle: "所有节点都只剩备份服务器",
-		English: "Every client goes to a backup server, which may be only a page of apology. Call the servers' team.",
+		English: "Every client goes to a backup server, which may be only an error page. Call the servers' team.",
 		Chinese: "所有客户端都被转到备份服务器，而它可能只是一个致歉页面。请联系服务器团队。",
 	}}
 }

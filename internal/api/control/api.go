@@ -277,7 +277,7 @@ const (
 	AlarmLinkDown       = "link-down"
 	AlarmLinkFull       = "link-full" // a link stays above the limit of its load check
 	AlarmServerDown     = "server-down"
-	AlarmLineUnstable   = "line-unstable" // the line between two sites keeps going silent
+	AlarmLineUnstable   = "line-unstable" // the WAN link between two sites keeps failing
 	AlarmOverloaded     = "overloaded"
 	AlarmConfig         = "config"  // a reload was refused
 	AlarmHost           = "host"    // a sysctl, a route or a listener is not as VIPs need it

@@ -184,7 +184,7 @@ func listSteps(r *control.DrillReport, s *control.DrillService) []step {
 		steps = append(steps, step{Name: "outage", Time: seconds(*s.Outage), Detail: "as in the availability report"})
 	}
 	if s.Expected != nil {
-		steps = append(steps, expectedStep("failed check", s.Expected.FailedCheck), expectedStep("silent host", s.Expected.SilentHost))
+		steps = append(steps, expectedStep("failed check", s.Expected.FailedCheck), expectedStep("unreachable host", s.Expected.SilentHost))
 	}
 	missing := "not observed"
 	if r.Outcome == control.DrillRunning {

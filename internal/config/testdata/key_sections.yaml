@@ -85,7 +85,7 @@
 
 - struct: OSPFBFD
   path: kernel.ospf.bfd
-  about: The routers notice a silent host after `interval` × `multiplier`.
+  about: The routers notice an unreachable host after `interval` × `multiplier`.
 
 - struct: Readback
   path: kernel.readback

@@ -46,7 +46,7 @@ func (r HoldDownReason) describe() (event string, isShared bool) {
 	case Superseded:
 		return "another node has replaced it", false
 	case MissedTakeover:
-		return "another node took over while it was unheard", true
+		return "another node took over while it was unreachable", true
 	case AttemptEnded:
 		return "its step-down has ended", true
 	case ListenerReturned:

@@ -133,13 +133,13 @@ func (t *transition) explain(a *Action) {
 			a.Reason = t.in.Own.Reason
 		}
 	case AwaitingProof:
-		a.Reason = services.Reason{Code: services.CodeHandover, Evidence: "waiting for proof: " + t.cause}
+		a.Reason = services.Reason{Code: services.CodeHandover, Evidence: "waiting until traffic is shown to reach the next node: " + t.cause}
 		if t.cause == "" {
-			a.Reason.Evidence = "path probes reach the successor; waiting for drain_time"
+			a.Reason.Evidence = "path probes reach the next node; waiting for the routers to converge (drain_time)"
 		}
 	case Guarded, BackupGuarded:
 		a.Reason.Brief = a.Reason.Briefly()
-		a.Reason.Evidence = "guarded withdrawal: announces again if path probes reach no other node; " + a.Reason.Evidence
+		a.Reason.Evidence = "has withdrawn its route as a test, and announces it again if path probes reach no other node; " + a.Reason.Evidence
 	case Blocked:
 		a.Reason = services.Reason{Code: services.CodeHandoverBlocked, Evidence: t.cause}
 	case Backup, ColdStartBackup:

@@ -55,11 +55,15 @@ func TestAction(t *testing.T) {
 		in   *Input
 		want Action
 	}{
-		"proof is missing": {Active, input(), hold(services.CodeHandover, "waiting for proof: "+reachesSelf)},
-		"proof has begun":  {Active, input(proven), hold(services.CodeHandover, "path probes reach the successor; waiting for drain_time")},
+		"proof is missing": {
+			Active, input(), hold(services.CodeHandover, "waiting until traffic is shown to reach the next node: "+reachesSelf),
+		},
+		"proof has begun": {
+			Active, input(proven), hold(services.CodeHandover, "path probes reach the next node; waiting for the routers to converge (drain_time)"),
+		},
 		"a peer depends on it": {
 			Active, input(proven, func(in *Input) { in.Evidence.Dependents = []string{"b1"} }),
-			hold(services.CodeHandover, "waiting for proof: path probes from b1 still reach self"),
+			hold(services.CodeHandover, "waiting until traffic is shown to reach the next node: path probes from b1 still reach self"),
 		},
 		"the election marks it":        {Active, input(result(Outranked), marked), draining(hold("", ""))},
 		"the election marks a drain":   {Active, input(result(Outranked), drained), hold("", "")},

@@ -52,7 +52,7 @@ func (s *Controller) advanceTakeover(route *rank.Situation, pathProbes bool) {
 	case takeover.Tentative:
 		route.Reason = s.tentativeRank(silent)
 		route.Previous = t.LastRank
-		plan.Reason.Evidence = "at a worse rank until probes show whether a silent node still serves; " + plan.Reason.Evidence
+		plan.Reason.Evidence = "at a worse rank until probes show whether an unreachable node still serves; " + plan.Reason.Evidence
 	case takeover.Displacing:
 		plan.Reason.Evidence = "with the takeover attributes, against the route of " + t.Displaced() + "; " + plan.Reason.Evidence
 	case takeover.Regular: // the plan stays as the election made it
@@ -123,7 +123,7 @@ func (s *Controller) outlastDisplacedTerm(stale *takeover.Stale) {
 	}
 }
 
-// tentativeRank decides which rank a route has while probes have not shown whether a silent node still serves.
+// tentativeRank decides which rank a route has while probes have not shown whether an unreachable node still serves.
 //
 // A standby takes the worst rank, which attracts clients only if the silent node's route has gone. With OSPF the standby takes the rank
 // just below its elected rank instead. At the worst rank its route would tie with a backup route or a failed node's route, and OSPF has no

@@ -265,11 +265,11 @@ func (s *Snapshot) clusterAlarms() []control.Alarm {
 func (s *Snapshot) isolationAlarm() control.Alarm {
 	a := control.Alarm{
 		Code: control.AlarmIsolated, What: s.Model.Self.Name, Since: s.View.Since,
-		Detail: "several nodes are configured, but no peer is reachable",
+		Detail: "several nodes are configured, but no other node answers",
 	}
 	if s.isCutOff() {
 		a.Cause = alarm.CauseCutOff
-		a.Detail = "this node is cut off from its peers and its routers, and cannot tell whether clients are served; check its uplink"
+		a.Detail = "this node reaches neither the other nodes nor its routers, and cannot tell whether clients are served; check its uplink"
 	}
 	lostAddress := func(host control.Alarm) bool {
 		return host.Code == control.AlarmHost && host.What == control.HostNodeAddress

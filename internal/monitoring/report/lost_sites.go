@@ -89,7 +89,7 @@ func (s *Snapshot) lineAlarms() (alarms []control.Alarm) {
 			first, second := min(own, line.Site), max(own, line.Site) // Both ends raise the same alarm.
 			alarms = append(alarms, control.Alarm{
 				Code: control.AlarmLineUnstable, What: first + "/" + second, Since: line.Since,
-				Detail: "the line between the sites " + first + " and " + second + " keeps going silent for a moment",
+				Detail: "the WAN link between the sites " + first + " and " + second + " keeps failing for a moment",
 			})
 		}
 	}

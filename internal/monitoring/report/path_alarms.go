@@ -117,7 +117,7 @@ func (s *Snapshot) probeAlarms(r *Service) []control.Alarm {
 		detail := filterEvidence(clients, evidence)
 		unheard := unheardNodes(r)
 		if unheard != nil && !isOverruled {
-			detail = "a silent node (" + strings.Join(unheard, ", ") + ") may get the probes, or: " + detail
+			detail = "an unreachable node (" + strings.Join(unheard, ", ") + ") may get the probes, or: " + detail
 		}
 		isFiltered := func(p cluster.Path) bool { return p.Filtered }
 		for _, a := range s.filterAlarm(r, detail, isFiltered) {

@@ -65,7 +65,7 @@ func describe(e *control.Evidence) string {
 // template returns the sentence of an entry, with placeholders for its port and its nodes.
 func template(e *control.Evidence) string {
 	if e.Basis == control.BasisStranger {
-		return "a route from outside the cluster draws the clients"
+		return "a route from outside the cluster attracts the clients"
 	}
 	switch e.State {
 	case control.StateUp:

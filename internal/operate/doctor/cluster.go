@@ -36,12 +36,12 @@ func Configuration(cfg *config.Config, node, file string) []control.Finding {
 		silentHost.consider(s.Name, outages.SilentHost)
 	}
 	failedCheck.report(&r, control.SeverityInfo, causeFailedCheck, "after a failed health check")
-	silentServers.report(&r, control.SeverityInfo, causeSilentServers, "after the servers behind HAProxy have gone silent")
+	silentServers.report(&r, control.SeverityInfo, causeSilentServers, "after the backend servers stop answering")
 	cause := causeSilentHost
 	if silentHost.ByProbes {
 		cause = causeSilentHostByProbes
 	}
-	silentHost.report(&r, silentHost.severity(), cause, "after a silent host")
+	silentHost.report(&r, silentHost.severity(), cause, "after a host becomes unreachable")
 	return r.public()
 }
 
@@ -99,7 +99,7 @@ func reportWaitWithoutProbes(r *report, cfg *config.Config, unprobed map[string]
 		}
 	}
 	if actual.TotalMS > configured.TotalMS {
-		actual.report(r, actual.severity(), causeSilentHostWithoutProbes, "without working path probes, after a silent host")
+		actual.report(r, actual.severity(), causeSilentHostWithoutProbes, "without working path probes, after a host becomes unreachable")
 	}
 }
 
@@ -195,7 +195,7 @@ func reportMissingPathProbes(r *report, status *control.Status, cfg *config.Conf
 	for i := range status.Services {
 		if s := &status.Services[i]; unprobed[s.Name] {
 			finding := own.warn("unverified", correction,
-				"no path probe confirms the route of service %s, so a black hole or a silent host is found late or not at all", s.Name)
+				"no path probe confirms the route of service %s, so a black hole or an unreachable host is found late or not at all", s.Name)
 			finding.Cause = "no-path-probes"
 			finding.Advice = "The likely cause is a firewall or a router that drops the path probes."
 			finding.setService(s.Name)

@@ -104,11 +104,12 @@ func TestConfigurationFindings(t *testing.T) {
 
 func TestEstimateNeedsWorkingProbes(t *testing.T) {
 	cfg := pairModel(t).Config
-	const promise = "after a silent host, clients of atm wait up to 2.5s, detected by probes, after cluster.loss_time"
+	const promise = "after a host becomes unreachable, clients of atm wait up to 2.5s, detected by probes, after cluster.loss_time"
 	for state, want := range map[control.PathState]string{
-		"":                     promise + ", if the routers forward them; only a running daemon can tell",
-		control.PathReached:    promise,
-		control.PathUnverified: "without working path probes, after a silent host, clients of atm wait up to 9.5s, detected by the BGP hold time",
+		"":                  promise + ", if the routers forward them; only a running daemon can tell",
+		control.PathReached: promise,
+		control.PathUnverified: "without working path probes, after a host becomes unreachable, " +
+			"clients of atm wait up to 9.5s, detected by the BGP hold time",
 	} {
 		d := control.Diagnosis{Running: state != "", Findings: Configuration(cfg, "a", "rhid.yaml")}
 		if d.Running {
@@ -119,7 +120,7 @@ func TestEstimateNeedsWorkingProbes(t *testing.T) {
 		Conclude(&d)
 		var got []string
 		for _, f := range d.Findings {
-			if f.Code == "recovery-time" && strings.Contains(f.Evidence, "silent host") {
+			if f.Code == "recovery-time" && strings.Contains(f.Evidence, "host becomes unreachable") {
 				got = append(got, f.Evidence)
 			}
 		}

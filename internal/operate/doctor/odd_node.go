@@ -87,7 +87,7 @@ func (v *clusterView) judgeRefusals(alarms []control.Alarm) control.Finding {
 		f.RunOn = v.self
 	case len(v.live) < len(refused):
 		f = v.findingOn(v.live, a)
-		f.Evidence = fmt.Sprintf("no peer can gossip with this node, and the same fault shows towards %s; %s", list(refused), f.Evidence)
+		f.Evidence = fmt.Sprintf("no other node can gossip with this one, and the same fault shows towards %s; %s", list(refused), f.Evidence)
 		f.Advice = "This node is the likely cause, so change nothing on the others. " + f.Advice
 		if isWrongKey {
 			v.adviseOnOwnKey(&f, refused)
@@ -114,7 +114,7 @@ const likelyOldKey = "The likely cause is a key file from before the last rotati
 const withoutSSH = ` If the nodes cannot log in to each other, follow "Give a node the current gossip key" in the manual's routine jobs.`
 
 func (v *clusterView) adviseOnOwnKey(f *control.Finding, others []string) {
-	f.Evidence = fmt.Sprintf("no peer accepts this node's gossip key: %s are running, and use another key", list(others))
+	f.Evidence = fmt.Sprintf("no other node accepts this node's gossip key: %s are running, and use another key", list(others))
 	if len(v.live) > 1 {
 		f.Evidence = fmt.Sprintf("most nodes do not accept the gossip key of these: %s are running, and use another key", list(others))
 	}

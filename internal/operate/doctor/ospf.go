@@ -120,7 +120,7 @@ func (c *ospfCheck) reportNoAnswer(in *readback.Instance, otherIsAdjacent bool) 
 	switch {
 	case lacksPermission && c.cfg.Kernel.Readback.From == nil && !c.readsBack:
 		c.report.add(control.SeverityInfo, codeAdjacency, grant,
-			"rhid may not open the socket of %s, so it neither confirms its routes nor finds strangers", in.Name).Router = in.Name
+			"rhid may not open the socket of %s, so it neither confirms its routes nor finds foreign ones", in.Name).Router = in.Name
 	case !c.readsBack:
 	case lacksPermission:
 		c.report.problem(codeAdjacency, grant,
@@ -242,6 +242,6 @@ func (c *ospfCheck) checkTimers(in *readback.Instance) {
 			bfdPort, c.rules.closedInput)
 	}
 	c.report.warn(codeTimers, correction,
-		"kernel.ospf.bfd is set, but %s has no BFD session up for %s, so routers keep a silent host's routes for the dead interval",
+		"kernel.ospf.bfd is set, but %s has no BFD session up for %s, so routers keep an unreachable host's routes for the dead interval",
 		in.Name, versionOf(in))
 }

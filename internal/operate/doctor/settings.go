@@ -79,12 +79,12 @@ func checkClock(r *report) {
 func suggestBFDBetweenSites(r *report, cfg *config.Config) {
 	if cfg.MayNeedBFDBetweenSites() {
 		r.add(control.SeverityInfo, "link-between-sites", "rhid config router # then turn on BFD between the sites' routers, on both sides",
-			"if the sites' routers peer directly without BFD, and their link goes silent, "+
+			"if the sites' routers peer directly without BFD, and their link drops all packets, "+
 				"the clients of a site without the active node wait for the hold time of that session, often 90 to 180 s")
 	}
 	if cfg.FailsOverBetweenSitesByOSPF() {
 		r.add(control.SeverityInfo, "link-between-sites", "rhid config router --via kernel # then turn on BFD between the sites' routers too",
-			"if an OSPF link between the sites has no BFD and goes silent, "+
+			"if an OSPF link between the sites has no BFD and drops all packets, "+
 				"the clients of a site without the active node wait for the dead interval of that link, often 40 s")
 	}
 }

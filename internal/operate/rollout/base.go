@@ -106,7 +106,7 @@ func (r *Rollout) checkNotStale(plan *Plan) error {
 		all := slices.DeleteFunc(r.revisions(), func(old Revision) bool { return old.Hash == now.Hash && old.Data == nil })
 		if earlier := describeRevision(all, planned); earlier != "" {
 			r.lacksOwnBase = false // The file is that revision.
-			plan.Losses = append(plan.Losses, "every change since this file was last in force"+earlier)
+			plan.Losses = append(plan.Losses, "every change since this file was last applied"+earlier)
 		}
 	}
 	return nil
@@ -172,7 +172,7 @@ func (r *Rollout) editedOn() (newest *hostState) {
 func (r *Rollout) noteEdits(plan *Plan) {
 	for _, n := range r.nodes {
 		if h := n.host; n.Role == roleUpdate && h.Files != nil && !h.inForce() && h.Digest != n.Digest {
-			plan.Losses = append(plan.Losses, fmt.Sprintf("the edit of %s on %s, which is not in force", h.Path, n.Node))
+			plan.Losses = append(plan.Losses, fmt.Sprintf("the edit of %s on %s, which has not been applied", h.Path, n.Node))
 		}
 	}
 }

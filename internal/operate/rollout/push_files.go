@@ -197,7 +197,7 @@ var (
 func (s fileSet) warnings() (all []string) {
 	for _, f := range s {
 		if match := harmfulTimers.FindSubmatch(f.Content); match != nil {
-			all = append(all, fmt.Sprintf("%s has %q, a timer that takes healthy servers out or closes their terminals; "+
+			all = append(all, fmt.Sprintf("%s has %q, a timer that takes healthy servers out or closes their long-lived connections; "+
 				"see \"Correct HAProxy's timers\" in /usr/share/doc/rhid/CHANGELOG.md", f.Path, match[1]))
 		}
 		if match := awaitsAnswer.FindSubmatch(f.Content); match != nil && observesClients.Match(f.Content) {

@@ -37,7 +37,7 @@ type expectation struct {
 // that are not met yet.
 func (e *expectation) unmet(now *control.Status) (outages, pending []string) {
 	if now.Config.Digest != e.digest {
-		pending = append(pending, "the new configuration is not in force: "+cmp.Or(now.Config.LastError, "see journalctl -u rhid"))
+		pending = append(pending, "the new configuration has not been applied: "+cmp.Or(now.Config.LastError, "see journalctl -u rhid"))
 	}
 	if now.State != "running" {
 		pending = append(pending, "the daemon is "+now.State)

@@ -23,8 +23,8 @@ func TestAlertHasTheFieldsAndAdviceOfItsAlarm(t *testing.T) {
 		Alarm: &control.AlarmFields{Cause: alarm.CauseTunnelSilent, AffectedNode: "b", Router: "tor"},
 	})
 	n.step(t)
-	wantOutput("tunnel-silent, b, tor: The peer is running but does not answer through the tunnel. " +
-		"Open the tunnel's UDP port between the nodes, and check the peer's configuration.\n")
+	wantOutput("tunnel-silent, b, tor: The other node is running but does not answer through the tunnel. " +
+		"Open the tunnel's UDP port between the nodes, and check that node's configuration.\n")
 }
 
 func TestDeadNodeExplainsOnlyTheShortageThatInvolvesIt(t *testing.T) {

@@ -54,7 +54,7 @@ func pageFaults() []pageFault {
 		{
 			name: "DeadServers", machines: []string{"srv-bj"}, rules: dropInput("tcp dport 9000 reject with tcp reset"),
 			headline: "5 servers are down; atm has moved to lb-sh-1; pos has moved to lb-sh-2",
-			alarms:   []string{"A server is down", "A service needs attention", "Too few nodes announce the service"},
+			alarms:   []string{"A backend server is down", "A service needs attention", "Too few nodes announce the service"},
 			picture:  "page-dead-servers", lastElement: "#servers",
 		},
 		{
