@@ -13,6 +13,7 @@ import (
 	"rhid/checks"
 	"rhid/cluster"
 	"rhid/internal/api/control"
+	"rhid/internal/monitoring/report"
 	"rhid/services"
 )
 
@@ -97,11 +98,11 @@ func printExplanationTables(w page, e *control.Explanation, now time.Time) {
 	fmt.Fprintln(w)
 	tableOf(w, "NODE ROLE ORDER RANK WHY", e.Decision.Candidates, func(c services.Candidate) []string {
 		why := string(c.Reason.Code) + prefixed(": ", c.Reason.Evidence) + prefixed("; eligible when ", c.Remedy)
-		role := exactRole(&s, &c)
-		if role == roleStopped {
+		role := candidateRole(&s, &c)
+		if role == report.RoleStopped {
 			why = string(c.Reason.Code) + "; " + stoppedNote
 		}
-		return []string{c.Node, string(role), fmt.Sprint(c.Place + 1), rankOfRoute(&s, c.Node, e.Node), why}
+		return []string{c.Node, roleText(role), fmt.Sprint(c.Place + 1), rankOfRoute(&s, c.Node, e.Node), why}
 	})
 	fmt.Fprintln(w)
 	tableOf(w, "CHECK STATE SINCE FAILED/RUN TOOK WHY", e.Checks, func(c checks.Status) []string {
@@ -126,10 +127,11 @@ func printExplanationTables(w page, e *control.Explanation, now time.Time) {
 // statusOfExplained returns what an explanation tells about the standbys, in the form in which rhid status counts them.
 func statusOfExplained(e *control.Explanation) *control.Status {
 	status := &control.Status{Services: []control.Service{e.Service}, Alarms: e.Alarms, Cluster: &control.Cluster{}}
+	status.OutOfService = report.OutOfService(&e.Service, e.Decision.Candidates)
 	for i := range e.Decision.Candidates {
 		c := &e.Decision.Candidates[i]
 		node := control.Node{Name: c.Node, Liveness: string(cluster.Alive)}
-		if role := exactRole(&e.Service, c); role == roleStopped || role == roleStopping {
+		if candidateRole(&e.Service, c) == report.RoleStopped {
 			node.Liveness = string(cluster.Left)
 		} else if c.Reason.Code == services.CodeNodeAbsent {
 			node.Liveness = string(cluster.Dead)

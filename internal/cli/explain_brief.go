@@ -9,6 +9,7 @@ import (
 
 	"rhid/checks"
 	"rhid/internal/api/control"
+	"rhid/internal/monitoring/report"
 	"rhid/internal/sys/prose"
 	"rhid/services"
 )
@@ -37,7 +38,7 @@ func describeChoice(e *control.Explanation) string {
 	}
 	isPinned := func(c services.Candidate) bool { return c.Chosen && c.Holds && c.Reason.Code == services.CodePinned }
 	mainNode := candidates[i].Node
-	switch role := exactRole(&e.Service, &candidates[i]); {
+	switch role := candidateRole(&e.Service, &candidates[i]); {
 	case slices.ContainsFunc(candidates, isPinned):
 		return "an operator override keeps it there; see rhid status"
 	case role == control.RoleActive && len(e.Service.Holders) == 1:
@@ -49,7 +50,7 @@ func describeChoice(e *control.Explanation) string {
 	case role == control.RoleStandby:
 		return "its main node, " + mainNode + ", could serve it, but is not elected"
 	default:
-		return "its main node, " + mainNode + ", is " + string(role)
+		return "its main node, " + mainNode + ", is " + roleText(role)
 	}
 }
 
@@ -126,8 +127,8 @@ func (b *briefing) printNodes() {
 // describeNode returns a node's role, and the reason for it unless an alarm has given that.
 func (b *briefing) describeNode(c *services.Candidate) string {
 	s := &b.Service
-	role := string(exactRole(s, c))
-	if role == string(roleStopped) {
+	role := roleText(candidateRole(s, c))
+	if role == string(report.RoleStopped) {
 		return role + "; " + stoppedNote
 	}
 	hasAlarm := slices.ContainsFunc(b.Alarms, func(a control.Alarm) bool {

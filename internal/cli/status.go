@@ -13,6 +13,7 @@ import (
 	"rhid/announce"
 	"rhid/internal/api/control"
 	"rhid/internal/api/controlhttp"
+	"rhid/internal/monitoring/report"
 	"rhid/internal/sys/prose"
 	"rhid/services"
 )
@@ -305,8 +306,8 @@ func describeUnusualRole(s *control.Status, svc *control.Service) string {
 	switch role := ownRole(s, svc); role {
 	case control.RoleFailed:
 		return node + " cannot serve it"
-	case control.RoleDrained, control.RoleHandingOver, roleStopping, roleMaintenance:
-		return node + " is " + string(role)
+	case control.RoleDrained, control.RoleHandingOver, report.RoleStopping, report.RoleMaintenance:
+		return node + " is " + roleText(role)
 	case control.RoleHeldDown:
 		if svc.Election == nil || svc.Election.Returning[node] != "" {
 			return node + " is " + string(role)
@@ -321,21 +322,16 @@ func roleHere(s *control.Status, svc *control.Service) string {
 	if svc.Remote {
 		return "-"
 	}
-	return cmp.Or(string(ownRole(s, svc)), svc.Verdict.String())
+	return cmp.Or(roleText(ownRole(s, svc)), svc.Verdict.String())
 }
 
-// ownRole is exactRole for the node that has answered.
+// ownRole returns the role of the node that has answered.
 func ownRole(s *control.Status, svc *control.Service) control.Role {
-	switch role := svc.Roles[s.Node]; {
-	case role != control.RoleDrained && role != control.RoleFailed:
-		return role
-	case svc.Maintenance:
-		return roleMaintenance
-	case svc.Reason.Code == services.CodeStopping:
-		return roleStopping
-	default:
-		return role
+	reason := svc.Reason.Code
+	if svc.Maintenance {
+		reason = services.CodeMaintenance
 	}
+	return report.RefineRole(svc.Roles[s.Node], reason)
 }
 
 // stateWithFlags appends the degraded and maintenance flags to a state.

@@ -62,7 +62,7 @@ func TestExplainCallsOnlyADrainedNodeDrained(t *testing.T) {
 		for _, width := range []int{columns, 0} {
 			var out strings.Builder
 			printExplanation(page{Writer: &out, columns: width}, e, time.Now())
-			isDrained := code == services.CodeDrained || (code == services.CodeMaintenance && width == 0) // as in rhid status standbys
+			isDrained := code == services.CodeDrained
 			if !strings.Contains(out.String(), "its main node, a1, is "+want+".") || strings.Contains(out.String(), "drained") != isDrained {
 				t.Errorf("want a1 to be %s:\n%s", want, &out)
 			}

@@ -13,16 +13,20 @@ import (
 	"rhid/internal/api/control"
 	"rhid/internal/failover/readiness"
 	"rhid/internal/failover/timing"
+	"rhid/internal/monitoring/report"
 	"rhid/internal/sys/prose"
+	"rhid/services"
 )
 
 // The states of a standby that no standby probe decides.
 const (
-	standbyDown       control.ReadinessState = "down"
-	standbyStopped    control.ReadinessState = "stopped"
-	standbyFailed     control.ReadinessState = "failed"
-	standbyDrained    control.ReadinessState = "drained"
-	standbyAnnouncing control.ReadinessState = "announcing" // It is handing the service over, or has a backup route.
+	standbyDown        control.ReadinessState = "down"
+	standbyStopped     control.ReadinessState = "stopped"
+	standbyStopping    control.ReadinessState = "stopping"
+	standbyMaintenance control.ReadinessState = "maintenance"
+	standbyFailed      control.ReadinessState = "failed"
+	standbyDrained     control.ReadinessState = "drained"
+	standbyAnnouncing  control.ReadinessState = "announcing" // It is handing the service over, or has a backup route.
 )
 
 // standbyRetestTime is how long it takes until every standby has tested itself again, and has published the result.
@@ -80,16 +84,17 @@ func countStandbys(status *control.Status, includes func(*control.Service) bool)
 
 // standbyNodes indexes what a status says about the nodes, apart from their standby probes.
 type standbyNodes struct {
-	liveness  map[string]cluster.Liveness
-	obstacles map[[2]string]string // by service and node
-	alarms    map[[2]string]string // likewise, the details of the alarm cannot-serve
-	heldDown  map[[2]string]string // likewise
+	liveness     map[string]cluster.Liveness
+	obstacles    map[[2]string]string        // by service and node
+	alarms       map[[2]string]string        // likewise, the details of the alarm cannot-serve
+	heldDown     map[[2]string]string        // likewise
+	outOfService map[[2]string]services.Code // likewise
 }
 
 func newStandbyNodes(status *control.Status) standbyNodes {
 	nodes := standbyNodes{
 		liveness: map[string]cluster.Liveness{}, obstacles: map[[2]string]string{},
-		alarms: map[[2]string]string{}, heldDown: map[[2]string]string{},
+		alarms: map[[2]string]string{}, heldDown: map[[2]string]string{}, outOfService: map[[2]string]services.Code{},
 	}
 	for i := range status.Alarms {
 		if a := &status.Alarms[i]; a.Code == control.AlarmCannotServe {
@@ -98,6 +103,9 @@ func newStandbyNodes(status *control.Status) standbyNodes {
 	}
 	for _, o := range status.HeldDown {
 		nodes.heldDown[[2]string{o.Service, o.Node}] = o.Reason.Evidence
+	}
+	for _, o := range status.OutOfService {
+		nodes.outOfService[[2]string{o.Service, o.Node}] = o.Reason.Code
 	}
 	for _, n := range clusterOf(status).Nodes {
 		nodes.liveness[n.Name] = cluster.Liveness(n.Liveness)
@@ -114,9 +122,9 @@ func (n standbyNodes) readiness(s *control.Service, node string) control.Readine
 		return control.Readiness{Node: node, State: state, Detail: detail}
 	}
 	probed := n.probed(s, node)
-	role := s.Roles[node]
 	liveness := cmp.Or(n.liveness[node], cluster.Alive)
 	key := [2]string{s.Name, node}
+	role := report.RefineRole(s.Roles[node], n.outOfService[key])
 	obstacle := n.obstacles[key]
 	isElected := s.Election == nil || slices.Contains(s.Election.Elected, node)
 	switch {
@@ -131,12 +139,16 @@ func (n standbyNodes) readiness(s *control.Service, node string) control.Readine
 		return is(standbyStopped, "its daemon was stopped")
 	case liveness != cluster.Alive:
 		return is(standbyDown, "the node does not respond")
+	case role == report.RoleStopping:
+		return is(standbyStopping, "its daemon is being stopped")
 	case probed.State == control.StandbyBlocked:
 		return probed
 	case role == control.RoleFailed, obstacle != "":
 		return is(standbyFailed, cmp.Or(obstacle, "see rhid explain "+s.Name))
+	case role == report.RoleMaintenance:
+		return is(standbyMaintenance, "the maintenance file of a health check exists")
 	case role == control.RoleDrained:
-		return is(standbyDrained, "it is drained, or under maintenance")
+		return is(standbyDrained, "it is drained")
 	case role == control.RoleActive, role == control.RoleHandingOver:
 		return is(standbyAnnouncing, "it is not elected, but still has a route")
 	default:
@@ -159,7 +171,8 @@ func (c *standbyCount) String() string {
 	const mostNodes = 3
 	text := fmt.Sprintf("standbys: %d of %d ready", c.ready, c.configured)
 	for _, state := range []control.ReadinessState{
-		standbyDown, standbyFailed, control.StandbyBlocked, standbyStopped, standbyDrained, standbyAnnouncing, control.StandbyUntested,
+		standbyDown, standbyFailed, control.StandbyBlocked, standbyStopped, standbyStopping, standbyMaintenance, standbyDrained,
+		standbyAnnouncing, control.StandbyUntested,
 	} {
 		nodes := map[string]bool{}
 		for i := range c.all {

@@ -56,6 +56,10 @@ func addStandby(status *control.Status, s *control.Service, node, state string) 
 		fallthrough
 	case "starting":
 		status.Obstacles = append(status.Obstacles, control.Obstacle{Service: s.Name, Node: node, Reason: services.Reason{Evidence: state}})
+	case "stopping", "maintenance":
+		s.Roles[node] = control.RoleDrained
+		why := services.Reason{Code: services.Code(state)}
+		status.OutOfService = append(status.OutOfService, control.Obstacle{Service: s.Name, Node: node, Reason: why})
 	case "drained", "held down":
 		s.Roles[node] = control.Role(state)
 	case "blocked":
@@ -83,7 +87,9 @@ func TestStandbysAreCountedAgainstTheFile(t *testing.T) {
 		{nodes{"a2": "no-router"}, "8 of 12 ready; failed: a2", "(failed): no-router"},
 		{nodes{"a2": "stepped-down"}, "8 of 12 ready; failed: a2", "(failed): stepped-down"},
 		{nodes{"a2": "starting"}, "8 of 12 ready; failed: a2", "(failed): starting"},
-		{nodes{"a2": "drained"}, "8 of 12 ready; drained: a2", "(drained): it is drained, or under maintenance"},
+		{nodes{"a2": "drained"}, "8 of 12 ready; drained: a2", "(drained): it is drained"},
+		{nodes{"a2": "stopping"}, "8 of 12 ready; stopping: a2", "(stopping): its daemon is being stopped"},
+		{nodes{"a2": "maintenance"}, "8 of 12 ready; maintenance: a2", "(maintenance): the maintenance file of a health check exists"},
 		{nodes{"a2": "blocked"}, "8 of 12 ready; blocked: a2", "(blocked): its firewall drops"},
 		{nodes{"a2": "backup"}, "8 of 12 ready; announcing: a2", "(announcing): it is not elected, but still has a route"},
 		{nodes{"a2": "pending"}, "8 of 12 ready; untested: a2", "(untested): pending"},

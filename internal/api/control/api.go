@@ -109,6 +109,8 @@ type Status struct {
 	Obstacles []Obstacle `json:"obstacles,omitempty"` // why nodes could not take a service over
 	HeldDown  []Obstacle `json:"held_down,omitempty"` // why nodes that could take over come last, for longer than failback.delay
 
+	OutOfService []Obstacle `json:"out_of_service,omitempty"` // the nodes that are stopping or under maintenance
+
 	DNS *DNS `json:"dns,omitempty"` // with a dns section
 
 	Shadow *Shadow `json:"shadow,omitempty"` // in shadow mode, where verdicts and holders are hypothetical

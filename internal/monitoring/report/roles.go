@@ -40,17 +40,38 @@ func ExactRole(s *control.Service, c *services.Candidate) control.Role {
 		return RoleTakingOver
 	case lacksRoute:
 		return RoleNoRouter
+	default:
+		return RefineRole(role, c.Reason.Code)
+	}
+}
+
+// RefineRole uses a node's reason to tell whether it is stopped, stopping or under maintenance. The API has such a node as drained
+// or failed.
+func RefineRole(role control.Role, reason services.Code) control.Role {
+	switch {
 	case role != control.RoleDrained && role != control.RoleFailed:
 		return role
-	case c.Reason.Code == CodeStopped:
+	case reason == CodeStopped, role == control.RoleDrained && reason == services.CodeNodeAbsent:
 		return RoleStopped
-	case c.Reason.Code == services.CodeStopping:
+	case reason == services.CodeStopping:
 		return RoleStopping
-	case c.Reason.Code == services.CodeMaintenance:
+	case reason == services.CodeMaintenance:
 		return RoleMaintenance
 	default:
 		return role
 	}
+}
+
+// OutOfService lists the nodes that are stopping or under maintenance for a service, which its roles do not show.
+func OutOfService(s *control.Service, candidates []services.Candidate) (all []control.Obstacle) {
+	for i := range candidates {
+		c := &candidates[i]
+		if role := RefineRole(s.Roles[c.Node], c.Reason.Code); role == RoleStopping || role == RoleMaintenance {
+			why := services.Reason{Code: c.Reason.Code, Evidence: c.Reason.Briefly()}
+			all = append(all, control.Obstacle{Service: s.Name, Node: c.Node, Reason: why})
+		}
+	}
+	return all
 }
 
 // HasTakenOver reports whether a screen may say that a service has moved to a node. The role alone does not show that: a node

@@ -47,6 +47,7 @@ func (s *Snapshot) ownStatus() control.Status {
 	for i := range s.Services {
 		name := s.Services[i].Model.Name
 		out.Services = append(out.Services, s.service(&s.Services[i], vips[name]))
+		out.OutOfService = append(out.OutOfService, OutOfService(&out.Services[i], s.Services[i].Plan.Candidates)...)
 		out.Obstacles = append(out.Obstacles, s.obstacles(&s.Services[i])...)
 		out.HeldDown = append(out.HeldDown, heldDown(&s.Services[i])...)
 		delete(vips, name)
