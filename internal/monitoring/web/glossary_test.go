@@ -1,9 +1,16 @@
 package web
 
 import (
+	"cmp"
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"go/types"
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
+	"strconv"
 	"strings"
 	"testing"
 )
@@ -28,6 +35,129 @@ func glossary(t *testing.T) map[string]string {
 		words[row[1]] = row[2]
 	}
 	return words
+}
+
+// definedWords returns the terms of the glossary, and the words in code style that begin the rows of its tables.
+func definedWords(t *testing.T) map[string]bool {
+	t.Helper()
+	defined := map[string]bool{}
+	for term := range glossary(t) {
+		defined[term] = true
+	}
+	quoted := regexp.MustCompile("`([^`]+)`")
+	for _, firstCell := range regexp.MustCompile(`(?m)^\|[^|]+\|`).FindAllString(readText(t, manualDir+"reference/glossary.md"), -1) {
+		for _, word := range quoted.FindAllStringSubmatch(firstCell, -1) {
+			defined[word[1]] = true
+		}
+	}
+	return defined
+}
+
+// productFiles parses the files that match a pattern below the root of the repository, except for tests.
+func productFiles(t *testing.T, pattern string) (files []*ast.File) {
+	t.Helper()
+	paths, err := filepath.Glob(manualDir + "../" + pattern)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, path := range paths {
+		if strings.HasSuffix(path, "_test.go") {
+			continue
+		}
+		file, err := parser.ParseFile(token.NewFileSet(), path, nil, parser.SkipObjectResolution)
+		if err != nil {
+			t.Fatal(err)
+		}
+		files = append(files, file)
+	}
+	return files
+}
+
+// stringsIn returns the string literals below a node that are not empty.
+func stringsIn(root ast.Node) (all []string) {
+	for n := range ast.Preorder(root) {
+		if literal, ok := n.(*ast.BasicLit); ok && literal.Kind == token.STRING {
+			if text, err := strconv.Unquote(literal.Value); err == nil && text != "" {
+				all = append(all, text)
+			}
+		}
+	}
+	return all
+}
+
+// enumeratedWords returns the values of the constants and lists that name states, roles, actions and reasons.
+func enumeratedWords(file *ast.File) (words []string) {
+	enumeration := regexp.MustCompile(`(Role|State|Verdict|Action|Agreement|Handover|Liveness|services\.Code)$`)
+	lists := []string{"verdictNames", "fitnessNames", "placeNames"}
+	for n := range ast.Preorder(file) {
+		spec, ok := n.(*ast.ValueSpec)
+		if !ok {
+			continue
+		}
+		isEnumerated := spec.Type != nil && enumeration.MatchString(file.Name.Name+"."+types.ExprString(spec.Type))
+		if isEnumerated || slices.Contains(lists, spec.Names[0].Name) {
+			words = append(words, stringsIn(spec)...)
+		}
+	}
+	return words
+}
+
+func TestGlossaryHasEveryStateRoleAndAction(t *testing.T) {
+	defined := definedWords(t)
+	for _, pattern := range []string{
+		"internal/api/control/*.go", "internal/cli/*.go", "internal/monitoring/report/*.go", "internal/dns/policy/*.go", "services/*.go",
+		"announce/announce.go", "checks/proxy_server.go", "cluster/state_clients.go", "cluster/state_paths.go",
+		"cluster/internal/membership/peer.go",
+	} {
+		var words []string
+		for _, file := range productFiles(t, pattern) {
+			words = append(words, enumeratedWords(file)...)
+		}
+		if len(words) == 0 {
+			t.Errorf("%s no longer declares a state, role or action; correct this test's list", pattern)
+		}
+		for _, word := range words {
+			if !defined[word] {
+				t.Errorf("the glossary lacks %q, which %s declares", word, pattern)
+			}
+		}
+	}
+}
+
+func TestGlossaryHasEveryStateOfThePage(t *testing.T) {
+	defined := definedWords(t)
+	english := loadCatalogue("en")
+	for key := range loadCatalogue("zh") {
+		kind, word, _ := strings.Cut(key, ".")
+		word = cmp.Or(english[key], word)
+		if slices.Contains([]string{"state", "role", "service"}, kind) && key != "state.none" && !defined[word] {
+			t.Errorf("the glossary lacks %q, which the status page shows for %s", word, key)
+		}
+	}
+}
+
+func TestGlossaryHasEveryColumn(t *testing.T) {
+	defined := definedWords(t)
+	ordinary := strings.Fields(`ADDRESS ALL ANSWER ANSWERS ASN BEGAN CAUSE CHECK CLIENT CONNECTIONS DEFAULT DETAIL FOR FROM IN ISP KEY KIND
+		LINK MEANING MOVED NAME NOTE OUTAGE OUTAGES PERCENT PERIOD PREFIX PROBES PUBLIC-KEY RANGE RESULT REVISION RTT SERVER SERVICES SINCE
+		STATE TARGET THE TO TYPE VALUE VERSION WEIGHT WHAT-IT-DOES WHEN WHO WHY`)
+	header := regexp.MustCompile(`^\s*[A-Z][A-Z/-]+(\s+[A-Z][A-Z/-]+)+$`)
+	var columns []string
+	for _, file := range slices.Concat(productFiles(t, "internal/cli/*.go"), productFiles(t, "internal/cli/*/*.go")) {
+		for _, text := range stringsIn(file) {
+			if header.MatchString(text) {
+				columns = append(columns, strings.Fields(text)...)
+			}
+		}
+	}
+	if !slices.Contains(columns, "SERVICE") {
+		t.Fatal("the test no longer finds the headers of the commands' tables")
+	}
+	for _, column := range columns {
+		if !defined[column] && !defined[strings.ToLower(column)] && !slices.Contains(ordinary, column) {
+			t.Errorf("the glossary lacks the column %s", column)
+		}
+	}
 }
 
 func TestPageLabelsAreTheGlossarysWords(t *testing.T) {
