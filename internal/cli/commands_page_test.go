@@ -21,8 +21,7 @@ const commandsPageHead = "# Commands\n\n" +
 	"<!-- Generated from the commands' help: go test ./internal/cli -run TestCommandsPage -update -->\n\n" +
 	"This page describes every command with its flags. On a host, `man rhid` and each command's `--help` do the same.\n" +
 	"For the completion of commands in your shell, see the help of the subcommand `completion`.\n" +
-	"The production deployment needs only the [essential commands](essentials.md), which are in **bold**.\n" +
-	"Its hosts are set up with `rhid push-files` and, for OSPF, `rhid prepare-host`.\n\n" +
+	"The production deployment needs only the [essential commands](essentials.md), which are in **bold**. The others are optional.\n\n" +
 	"The exit status is 0 for success, and 1 if the command has failed or its answer is no.\n" +
 	"It is 2 for a wrong command line or configuration, and 3 if the daemon does not answer.\n"
 
@@ -62,6 +61,8 @@ func renderCommandsPage(root *cobra.Command, essential map[string]bool) string {
 				fmt.Fprintf(&entries, "\n## %s\n", path)
 				if essential[path] {
 					link = "**" + link + "**"
+				} else {
+					entries.WriteString("\n*Optional.*\n")
 				}
 				fmt.Fprintf(&index, "- %s: %s.\n", link, escapeMarkdown(cmd.Short))
 				writeCommandEntry(&entries, cmd)
