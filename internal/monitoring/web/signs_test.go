@@ -101,7 +101,8 @@ func TestHeadlineShowsAFailedNodeBeforeItsAlarm(t *testing.T) {
 			[]int{1}, cluster.Alive, services.Drained, services.CodeDrained, "alarm grey", "Unverified: atm, pos", "未验证：atm, pos", "drained",
 		},
 		"nor is maintenance": {
-			[]int{1}, cluster.Alive, services.Out, services.CodeMaintenance, "alarm grey", "Unverified: atm, pos", "未验证：atm, pos", "under maintenance",
+			[]int{1}, cluster.Alive, services.Out, services.CodeMaintenance, "alarm grey", "Unverified: atm, pos", "未验证：atm, pos",
+			"under maintenance",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
