@@ -245,8 +245,9 @@ func (f *fleet) useSudo() {
 	f.want(f.op, `(sleep 2; echo sesame) | script -qec "rhid rollout --dry-run --sudo --ssh 'ssh -l admin'" /dev/null`,
 		true, "no node changes")
 	f.underLoad(func() {
+		// The nodes share a LAN, so the step has no warning of resets.
 		f.want(f.op, "rhid rollout --restart --from 10.1.0.11 --sudo-password-file sudo.password"+login, true,
-			"ends the established connections of web", "lb-1: restarted and verified")
+			"2. lb-1: drain, restart, undrain serving:", "lb-1: restarted and verified")
 	})
 	f.config = f.hosts[0].Run("cat /etc/rhid/rhid.yaml") + "\n"
 	logged := f.hosts[0].Run("find /var/log/sudo-io -type f -exec cat {} +")
