@@ -39,5 +39,6 @@ func TestPortMissingFromStandbysFirewall(t *testing.T) {
 	if held, fresh := terminals.Stop(), connections.Stop(); held.Losses() > 0 || fresh.Failed > 0 {
 		t.Errorf("clients have noticed: %v, %+v", held, fresh)
 	}
-	wantNamed("drain node:lb-1", true)
+	wantNamed("drain node:lb-1", false) // Without a terminal, nobody can confirm it.
+	wantNamed("drain node:lb-1 --yes", true)
 }

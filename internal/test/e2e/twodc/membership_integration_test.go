@@ -82,8 +82,7 @@ func testRemoveRunning(d *dc) {
 	for _, peer := range []string{"a2", "b1", "b2"} {
 		d.reloadWith(peer, full)
 	}
-	d.Node("b1").Rhid("undrain", "node:a1")
-	d.waitWire("atm", "a1")
+	d.waitWire("atm", "a1") // Its drain has ended with its removal.
 	d.wantOnlyATMMoved(loads)
 }
 
