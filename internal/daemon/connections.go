@@ -113,7 +113,7 @@ func (q *queries) ownConnections(ctx context.Context) (map[string]heldConnection
 
 // recentConnections returns a count that has begun since the call, or the previous one if the host is too busy for that.
 func (q *queries) recentConnections(ctx context.Context) conncount.Counts {
-	limited, cancel := context.WithTimeout(ctx, roomTimeout/2)
+	limited, cancel := context.WithTimeout(ctx, gatherTimeout/2)
 	defer cancel()
 	if counts := q.counter.Recount(limited); limited.Err() == nil {
 		return counts

@@ -56,8 +56,10 @@ type Counter struct {
 
 	mu   sync.Mutex
 	last Counts
-	pace kerneltable.Pace
 	done chan struct{} // It is closed when the running read ends, and nil if none is running.
+
+	// Each method rests after its own reads, so that the regular counts do not hold up one that an operator waits for.
+	countPace, recountPace kerneltable.Pace
 }
 
 // Count returns the cached count, or a new one if that is due. If ctx ends first, the read goes on for the next caller,
@@ -65,7 +67,7 @@ type Counter struct {
 func (c *Counter) Count(ctx context.Context) Counts {
 	c.mu.Lock()
 	if time.Since(c.last.At) >= MinInterval {
-		c.startIfRested()
+		c.startIfRested(&c.countPace)
 	}
 	done := c.done
 	c.mu.Unlock()
@@ -83,7 +85,7 @@ func (c *Counter) Count(ctx context.Context) Counts {
 	return c.last
 }
 
-// Recount returns a count that has begun since the call. It waits for the rest after the previous read, because that
+// Recount returns a count that has begun since the call. It waits for the rest after the previous recount, because that
 // bounds the cost. If ctx ends first, the count is incomplete.
 func (c *Counter) Recount(ctx context.Context) Counts {
 	asked := time.Now()
@@ -93,11 +95,11 @@ func (c *Counter) Recount(ctx context.Context) Counts {
 			c.mu.Unlock()
 			return last
 		}
-		c.startIfRested()
+		c.startIfRested(&c.recountPace)
 		done := c.done
 		var rested <-chan time.Time
 		if done == nil {
-			rested = time.After(c.pace.RestLeft())
+			rested = time.After(c.recountPace.RestLeft())
 		}
 		c.mu.Unlock()
 		select {
@@ -109,10 +111,10 @@ func (c *Counter) Recount(ctx context.Context) Counts {
 	return Counts{Incomplete: true}
 }
 
-// startIfRested starts a read, unless one is running or the rest after the last has not ended. The caller holds c.mu.
-func (c *Counter) startIfRested() {
+// startIfRested starts a read, unless one is running or the pace asks for a rest. The caller holds c.mu.
+func (c *Counter) startIfRested(pace *kerneltable.Pace) {
 	started := time.Now()
-	if c.done != nil || c.pace.IsResting() {
+	if c.done != nil || pace.IsResting() {
 		return
 	}
 	read := c.read
@@ -126,7 +128,7 @@ func (c *Counter) startIfRested() {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		c.last = counts
-		c.pace.Record(started)
+		pace.Record(started)
 		close(c.done)
 		c.done = nil
 	}()

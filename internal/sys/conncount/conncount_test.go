@@ -70,9 +70,9 @@ func TestImpatientCallerGetsThePreviousCountOrAnIncompleteOne(t *testing.T) {
 	})
 }
 
-func TestRecountBeginsAfterTheCallAndAfterTheRest(t *testing.T) {
+func TestRecountBeginsAfterTheCallAndIgnoresTheRestOfRegularCounts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const cost = 10 * time.Millisecond
+		const cost = 100 * time.Millisecond
 		c, _ := slowCounter(t, cost)
 		for range 2 { // Only the third slow read in a row causes a rest.
 			c.Count(t.Context())
@@ -81,7 +81,21 @@ func TestRecountBeginsAfterTheCallAndAfterTheRest(t *testing.T) {
 		start := time.Now()
 		go c.Count(t.Context())
 		<-time.After(cost / 2)
-		if got, want := c.Recount(t.Context()).At.Sub(start), cost+kerneltable.RestRatio*cost; got != want {
+		if got := c.Recount(t.Context()).At.Sub(start); got != cost {
+			t.Errorf("the count began after %v, want %v", got, cost)
+		}
+	})
+}
+
+func TestRepeatedRecountsRestByTheirCost(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const cost = 100 * time.Millisecond
+		c, _ := slowCounter(t, cost)
+		for range 3 {
+			c.Recount(t.Context())
+		}
+		start := time.Now()
+		if got, want := c.Recount(t.Context()).At.Sub(start), kerneltable.RestRatio*cost; got != want {
 			t.Errorf("the count began after %v, want %v", got, want)
 		}
 	})
