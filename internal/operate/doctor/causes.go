@@ -216,7 +216,8 @@ func outages(f *control.Finding) int {
 }
 
 // Conclude sorts the findings of a diagnosis, and sets OK. Of the causes of one severity, those that make clients fail now come first.
-// Then come those that have raised alarms, because a finding without an alarm may have stood for weeks.
+// Then come those that have raised alarms, because a finding without an alarm may have stood for weeks. The alarms that follow from an
+// orderly stop do not count, because the operator knows of that stop.
 func Conclude(d *control.Diagnosis) {
 	qualifyEstimate(d)
 	const ofEffect, ofOutage, ofAlarm = -1, 2, 1
@@ -231,7 +232,11 @@ func Conclude(d *control.Diagnosis) {
 		if f.Follows != "" {
 			return ofEffect
 		}
-		return max(own(f), ofEffects[cmp.Or(f.ID, f.Alarm)])
+		worst := max(own(f), ofEffects[cmp.Or(f.ID, f.Alarm)])
+		if isOrderlyStop := f.Code == control.FindingNodeAbsent && f.Cause != causeNeverHeard; isOrderlyStop && worst < ofOutage {
+			return own(f)
+		}
+		return worst
 	}
 	slices.SortStableFunc(d.Findings, func(a, b control.Finding) int {
 		return cmp.Or(severityOrder(a.Severity)-severityOrder(b.Severity), urgency(&b)-urgency(&a), cmp.Compare(a.Node, b.Node))

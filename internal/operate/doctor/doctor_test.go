@@ -165,3 +165,15 @@ func TestQuotedTextIsOneWordForTheShell(t *testing.T) {
 		}
 	}
 }
+
+func TestFaultComesBeforeAnOrderlyStop(t *testing.T) {
+	d := control.Diagnosis{Findings: []control.Finding{
+		{Severity: control.SeverityProblem, Code: control.FindingNodeAbsent, Node: "a", ID: "stop"},
+		{Severity: control.SeverityWarning, Code: control.AlarmFewHolders, Node: "a", Alarm: "few", Follows: "stop"},
+		{Severity: control.SeverityProblem, Code: control.AlarmSteppedDown, Node: "b", Alarm: "fault"},
+	}}
+	Conclude(&d)
+	if first := d.Findings[0]; first.Code != control.AlarmSteppedDown {
+		t.Errorf("doctor begins with %+v", first)
+	}
+}
