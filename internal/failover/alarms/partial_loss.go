@@ -2,6 +2,8 @@ package alarms
 
 import (
 	"cmp"
+	"net/netip"
+	"slices"
 	"time"
 
 	"rhid/internal/failover/flowloss"
@@ -24,16 +26,19 @@ type partialLoss struct {
 //
 // The alarm is raised when the periods of loss have added up to PartialLossLasts (6 s), which leaves time for a move to repair the fault.
 // The alarm ends only when no loss has been seen for Rejoin (3 s). After a move the nodes begin their surveys again, so for a moment they
-// see no loss even if the fault remains.
+// see no loss even if the fault remains. A loss that all nodes of a site have shared goes on while the last of them still has it.
 //
 // Without this rule, a fault that no move repairs would fail a share of the clients until a customer called.
 //
 // Scripts: partial-loss-at-router, partial-loss-follows-the-service.
 func (s *Recorder) TrackPartialLoss(v *view.Service) {
 	loss := worstPartialLoss(v)
-	goesOn := loss.Place != flowloss.Nowhere
 	history := &s.partialLoss
 	current := &s.PartialLoss
+	if loss.Place == flowloss.Nowhere && current.Lasts && remainsAtSite(v, current.Loss) {
+		loss = current.Loss
+	}
+	goesOn := loss.Place != flowloss.Nowhere
 	history.gaps.Track(&v.Clock, goesOn, timing.GapScale{Longest: timing.PartialLossLasts})
 	v.TrackSince(&history.pausedAt, !goesOn && current.Lasts)
 	switch {
@@ -44,6 +49,13 @@ func (s *Recorder) TrackPartialLoss(v *view.Service) {
 	case !v.Within(history.pausedAt, timing.Rejoin):
 		*current = status.PartialLoss{}
 	}
+}
+
+// remainsAtSite reports whether a loss was at a whole site, and the nodes that are left there still have it.
+func remainsAtSite(v *view.Service, earlier flowloss.Loss) bool {
+	return earlier.Place == flowloss.AtSite && slices.ContainsFunc(v.VIPs(), func(vip netip.Prefix) bool {
+		return v.FlowReports(vip).LossyLinksOfWholeSite(earlier.Site) > 0
+	})
 }
 
 func worstPartialLoss(v *view.Service) (worst flowloss.Loss) {

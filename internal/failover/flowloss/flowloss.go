@@ -129,7 +129,7 @@ func (r Reports) In(site string) Loss {
 		}
 		return r.describe(server, site, observers)
 	}
-	if !r.hasOnlyLossyLinks(site) {
+	if r.LossyLinksOfWholeSite(site) < 2 { // A single node cannot tell its routers from its own bond.
 		return Loss{}
 	}
 	loss := Loss{Place: AtSite, Site: site, Port: members[0].survey.Port, Percent: meanPercent(members)}
@@ -229,10 +229,14 @@ func (r Reports) failsOnOwnLink(w *Witness) bool {
 	return len(observers) == 0 || r.SpreadsFlows || meanPercent(observers) > 0
 }
 
-func (r Reports) hasOnlyLossyLinks(site string) bool {
+// LossyLinksOfWholeSite counts the nodes of a site whose links lose flows. It returns 0 unless that is all of them, and none announces.
+func (r Reports) LossyLinksOfWholeSite(site string) int {
 	lossy := r.where(func(w *Witness) bool { return w.site == site && w.survey.Link == cluster.LinkLossy })
 	others := r.where(func(w *Witness) bool { return w.site == site && w.reaches != nil && w.survey.Link != cluster.LinkLossy })
-	return len(lossy) > 1 && len(others) == 0 && meanPercent(lossy) > 0 && !slices.ContainsFunc(lossy, announces)
+	if len(lossy) == 0 || len(others) > 0 || meanPercent(lossy) == 0 || slices.ContainsFunc(lossy, announces) {
+		return 0
+	}
+	return len(lossy)
 }
 
 func (r Reports) isObserver(w *Witness) bool {
