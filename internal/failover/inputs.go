@@ -48,7 +48,7 @@ func (e *Engine) inputs(electing []services.Service, states []services.State, qu
 		in.Routed = map[string]string{}
 		in.Unsynced = node.Cluster.Rejection.Unsynced
 		for _, s := range all {
-			if !s.view.Remote && (s.evidence.RoutedToPeer() || s.evidence.LeadsToAnotherHost()) {
+			if !s.view.Remote && s.evidence.MayBeServedElsewhere() {
 				in.Routed[s.view.Name] = "another node"
 			}
 		}

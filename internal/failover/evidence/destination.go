@@ -13,6 +13,7 @@ import (
 // This file answers where the traffic goes. Each caller needs a different degree of proof:
 //
 //	RoutedToPeer           a router advertises a peer's route, whether or not it works
+//	MayBeServedElsewhere   nothing shows that another host's route has stopped working
 //	LeadsToAnotherHost     some VIP leads to another host, healthy or not
 //	LeadsToHeardAnnouncer  every VIP leads to an announcer that gossip reaches
 //	leadsToHealthyPeers    one VIP leads only to healthy announcers, and its ports work
@@ -24,11 +25,20 @@ import (
 // RoutedToPeer reports whether a router advertises another node's route for some VIP.
 func (s *Analyser) RoutedToPeer() bool { return s.facts.AnyReceived(s.net.IsFromPeer) }
 
+// MayBeServedElsewhere is LeadsToAnotherHost for a node whose peers reject it. They do not answer its path probes, so only a port that has
+// stopped accepting connections contradicts a peer's route. That matters because the last active node keeps its route when all have failed.
+func (s *Analyser) MayBeServedElsewhere() bool {
+	return s.anotherHostAnswers() || (s.RoutedToPeer() && !s.facts.AnyPath((*observed.Path).PortLossConfirmed))
+}
+
 // LeadsToAnotherHost reports whether another host answers the probes, or a router advertises a peer's route and the probes do not
 // contradict it.
 func (s *Analyser) LeadsToAnotherHost() bool {
-	answered := s.facts.AnyPath(func(p *observed.Path) bool { return p.Responds() || observed.ContainsOther(p.Nodes, s.self()) })
-	return answered || (s.RoutedToPeer() && !s.RouteIsLost())
+	return s.anotherHostAnswers() || (s.RoutedToPeer() && !s.RouteIsLost())
+}
+
+func (s *Analyser) anotherHostAnswers() bool {
+	return s.facts.AnyPath(func(p *observed.Path) bool { return p.Responds() || observed.ContainsOther(p.Nodes, s.self()) })
 }
 
 // LeadsToHeardAnnouncer decides whether every VIP is served by a peer that this node hears.

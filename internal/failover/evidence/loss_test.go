@@ -298,6 +298,20 @@ func TestLeadsToAnotherHost(t *testing.T) {
 	)
 }
 
+func TestMayBeServedElsewhere(t *testing.T) {
+	peerRoute := reflected("a2", 0)
+	accepts := pathLost(pathprobe.ServiceResult{Answered: port80})
+	fails := pathLost(pathprobe.ServiceResult{Lost: port80, Confirmed: port80})
+	check(t, (*world).MayBeServedElsewhere,
+		when("nothing is known", false, blip),
+		when("a port accepts connections", true, accepts),
+		when("a router has a peer's route", true, lost, peerRoute),
+		when("… whose port has never worked", true, fails, peerRoute),
+		when("… whose port has only just failed", true, accepts, pathLost(pathprobe.ServiceResult{Lost: port80}), peerRoute),
+		when("… whose port has failed for good", false, accepts, fails, peerRoute),
+	)
+}
+
 func TestLeadsToHeardAnnouncer(t *testing.T) {
 	check(t, (*world).LeadsToHeardAnnouncer,
 		when("an announcer is reached", true, steady("a2")),
