@@ -273,14 +273,20 @@ func (p *pair) wantEverywhere(name, text string) {
 	}
 }
 
-// wantEvent checks that both daemons have journalled an event.
+// wantEvent waits until both daemons have journalled an event. One of them may have to hear of it first.
 func (p *pair) wantEvent(what, detail string) {
 	p.t.Helper()
+	isWanted := func(e control.Event) bool { return e.What == what && strings.HasSuffix(e.Detail, detail) }
 	for _, h := range p.hosts() {
-		events, err := h.client.Events(p.t.Context(), 0, 0)
-		must(p.t, err)
-		if !slices.ContainsFunc(events, func(e control.Event) bool { return e.What == what && strings.HasSuffix(e.Detail, detail) }) {
-			p.t.Errorf("%s has no event %q with %q: %+v", h.name, what, detail, events)
+		for began := time.Now(); async.Sleep(p.t.Context(), 50*time.Millisecond); {
+			events, err := h.client.Events(p.t.Context(), 0, 0)
+			must(p.t, err)
+			if slices.ContainsFunc(events, isWanted) {
+				break
+			}
+			if time.Since(began) > 20*time.Second {
+				p.t.Fatalf("%s has no event %q with %q: %+v", h.name, what, detail, events)
+			}
 		}
 	}
 }
