@@ -9,6 +9,7 @@ import (
 	"net/netip"
 	"os"
 	"runtime"
+	"runtime/debug"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -62,6 +63,9 @@ func startFloodTarget(t *testing.T) *floodTarget {
 		s.Detection = "wan"
 		s.SettleTimeout = time.Second
 	})
+	// The heap includes garbage, so the bound needs a fixed GOGC. The test runner sets a much higher one.
+	previous := debug.SetGCPercent(100)
+	t.Cleanup(func() { debug.SetGCPercent(previous) })
 	runtime.GC()
 	return &floodTarget{world: w, list: list, files: openFiles(t), heap: heapNow()}
 }
