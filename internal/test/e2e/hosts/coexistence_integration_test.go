@@ -15,7 +15,9 @@ import (
 // A client on the active node has the VIP as its own address too, so no other host can reset it.
 func TestLocalClientIsReset(t *testing.T) {
 	t.Parallel()
-	for name, service := range map[string]string{"address": "", "keep_connections": keepConnections, "anyip": "vip: {mode: anyip}"} {
+	for name, service := range map[string]string{
+		"address": "", "keep_connections": keepConnections, "anyip": "vip: {mode: anyip}, " + resetConnections,
+	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			p := prepare(t, service, "").start()
@@ -31,6 +33,19 @@ func TestLocalClientIsReset(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// With AnyIP, a node that keeps its connections still delivers a local client's packets to itself.
+func TestLocalClientOfAnyIPIsKept(t *testing.T) {
+	t.Parallel()
+	p := prepare(t, "vip: {mode: anyip}", "").start()
+	client := p.lb1.StartTerminals(service4, lab.TerminalOptions{Held: 1, RequestEvery: 50 * time.Millisecond})
+	p.lb1.Rhid("drain", "node:lb1", "--wait", "30s")
+	before := client.Result().Requests
+	p.WaitFor("further requests", patience, func() bool { return client.Result().Requests > before+40 })
+	if result := client.Stop(); result.Losses() > 0 {
+		t.Errorf("the client has lost its connection: %s", result)
 	}
 }
 

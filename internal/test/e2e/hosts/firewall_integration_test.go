@@ -45,7 +45,13 @@ func TestStrictIPv6FilterRaisesNoAlarm(t *testing.T) {
 	p.waitServed("client", service6, p.lb2)
 	p.lb1.Rhid("undrain", "node:lb1")
 	p.waitServed("client", service6, p.lb1)
-	p.waitHealthy(p.lb1)
+	// Such a filter drops forwarded packets, which is only a warning while the file does not ask to keep connections.
+	if found := p.waitFinding(p.lb1, p.lb1, control.SeverityWarning, "connections-not-kept"); found.Cause != "reverse-path" {
+		t.Errorf("doctor names the cause %s, want reverse-path", found.Cause)
+	}
+	if diagnosis := p.doctor(p.lb1); !diagnosis.OK {
+		t.Errorf("doctor finds a problem: %+v", diagnosis.Findings)
+	}
 	p.wantNoAlarm()
 }
 

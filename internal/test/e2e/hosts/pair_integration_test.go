@@ -23,7 +23,8 @@ const (
 	service6   = "[fd00:255::10]:9100"
 	patience   = time.Minute
 
-	keepConnections = "keep_connections: true"
+	keepConnections  = "keep_connections: true"
+	resetConnections = "keep_connections: false"
 )
 
 // pair is the lab, in which lb1 is active and lb2 its standby.

@@ -116,7 +116,7 @@ func TestUntestedStandbyGivesItsReason(t *testing.T) {
 
 func TestStandbyProbesLeaveTheHostAlone(t *testing.T) {
 	t.Parallel()
-	p := prepare(t, "", "")
+	p := prepare(t, resetConnections, "") // The tunnel's objects would hide whether those of the standby probes have gone.
 	objects := func() string { return p.lb2.Must("sh", "-c", listKernelObjects) }
 	clean := objects()
 	wantClean := func(when string) {

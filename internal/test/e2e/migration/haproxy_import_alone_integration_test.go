@@ -59,6 +59,9 @@ func TestImportedHAProxyChecks(t *testing.T) {
 	p.awaitBothBackends()
 	terminals := p.Node("client").StartTerminals(routedVIP+":8583", lab.TerminalOptions{Held: 5, RequestEvery: 200 * time.Millisecond})
 	client.Reset()
+	browser := p.Node("client").ProbeHTTP(routedVIP+":80", 200*time.Millisecond) // A backend without clients only raises a warning.
+	defer browser.Stop()
+	p.WaitFor("a served page", patience, func() bool { return browser.Result().OK > 0 })
 
 	web.Pause()
 	p.Await("a page for the web servers", patience, func(s control.Status) bool {
