@@ -1,6 +1,6 @@
 # Lists the failed tests in a log of `go test`, each with the last lines of its report.
 # Messages that begin with "== " are dumps, and are left out.
-BEGIN { most = 6; print "\n== failed" }
+BEGIN { most = 15; print "\n== failed" }
 # A report follows the verdict on its test, or with -v comes before it, behind
 # the name of the test that speaks.
 function keep(text) {

@@ -86,7 +86,13 @@ test=("${GO:-go}" test -tags integration -vet=off) # make lint runs vet
 "${test[@]}" -exec true "${pkgs[@]}" >/dev/null 2>&1 || true # what does not compile is reported below
 case $tier in
 smoke | core | release) ;;
-*) scripts/build-release.sh >/dev/null ;;
+*)
+	scripts/build-release.sh >/dev/null
+	# A test names an older release by a constant such as positionalRelease.
+	for commit in $(grep -rhoP --include='*_test.go' '^\s*\w+Release = "\K[0-9a-f]{7,8}(?=")' "${pkgs[@]}" | sort -u); do
+		scripts/build-release.sh "$commit" >/dev/null
+	done
+	;;
 esac
 if [ "$tier" = release ] && [ -z "${RHID_MYSQLD:-}" ] && command -v micromamba >/dev/null; then # Debian has no MySQL 8
 	export RHID_MYSQLD=$PWD/bin/mysql8/bin/mysqld
