@@ -198,6 +198,7 @@ type Event struct {
 
 	ServersFailing bool // Still Up, but the proxy's latest checks of its servers have failed.
 	ClientsFailToo bool // ServersFailing, and the proxy has lately failed to connect a client as well.
+	Rising         bool // Still Down, but the latest probes have succeeded.
 	// Indirect means that the check is Down only for a sign that may follow the service to the next node: errors in the clients' traffic,
 	// or a stall that may end by itself.
 	Indirect bool

@@ -38,6 +38,7 @@ type reportedState struct {
 
 	lacksProgram   bool // see Event.ProgramIsGone
 	isIndirect     bool // see Event.Indirect
+	isRising       bool // see Event.Rising
 	clientsFailToo bool
 	clientFailures *ClientFailures
 	socketFault    string // the detail of a result with LostSocket, so that a change of the advice is reported
@@ -198,11 +199,19 @@ func (e *evaluator) decide() {
 	e.serversFailing = e.state == Up && e.foundServersFailing
 	e.clientsFailToo = e.serversFailing && e.foundFailedClient
 	e.isIndirect = e.state == Down && (e.criteria.passive || e.failedIndirectly)
+	e.isRising = e.awaitsRise()
 	e.clientFailures = nil
 	if e.state == Up {
 		e.clientFailures = e.foundClientFailures
 	}
 	e.decideProgram()
+}
+
+// awaitsRise reports whether the latest results are successes, and only their number keeps the check Down.
+func (e *evaluator) awaitsRise() bool {
+	_, countsInARow := e.base.(*inARow)
+	hasOtherFault := e.criteria.passive || e.foundStalled || (e.rate != nil && e.rate.state == Down)
+	return countsInARow && !hasOtherFault && e.base.current() == Down && e.base.streak() > 0
 }
 
 // decideProgram concludes whether the checked program has exited or does not answer.

@@ -57,6 +57,9 @@ func TestExtraProbesDoNotCountTowardsFall(t *testing.T) {
 				}
 				p.set(answerWith(Result{OK: true, Confirmed: true}))
 				began = time.Now()
+				if first := <-r.Events(); first.State != Down || !first.Rising {
+					t.Errorf("a proxy that %s has this event at its first success: %+v", name, first)
+				}
 				if <-r.Events(); time.Since(began) < time.Second {
 					t.Errorf("a proxy that %s is up again after %v, without two successes", name, time.Since(began))
 				}
@@ -72,6 +75,24 @@ func TestExtraProbesStayOutOfTheStatistics(t *testing.T) {
 		elapse(10 * time.Second)
 		if after, _ := r.StatusOf("a"); after.Runs-before.Runs != 10 {
 			t.Errorf("%d runs in 10 s, want one for each interval", after.Runs-before.Runs)
+		}
+	})
+}
+
+func TestFailureAfterBlindResultsBeginsWithItsOwnResults(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, p := startConfirmedCheck(t)
+		p.set(answerWith(Result{Cause: CauseInternal, Blind: true}))
+		<-r.Events()
+		elapse(time.Hour)
+		p.set(bad)
+		began := time.Now()
+		event := <-r.Events()
+		for event.State != Down {
+			event = <-r.Events()
+		}
+		if event.Onset.Sub(began).Abs() > time.Second {
+			t.Errorf("the failure began at %v, and its onset is %v", began, event.Onset)
 		}
 	})
 }

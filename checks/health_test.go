@@ -95,3 +95,15 @@ func TestStateText(t *testing.T) {
 		}
 	}
 }
+
+func TestCheckIsRisingBetweenItsFirstSuccessAndItsRise(t *testing.T) {
+	e := newEvaluator(&Spec{Timing: Timing{Rise: 3, Fall: 2}})
+	for i, step := range []struct{ ok, isRising bool }{
+		{true, false}, {false, false}, {false, false}, {true, true}, {false, false}, {true, true}, {true, true}, {true, false}, {false, false},
+	} {
+		e.observe(Result{OK: step.ok})
+		if e.isRising != step.isRising {
+			t.Errorf("step %d: the check is %v, and rising: %t; want %+v", i, e.state, e.isRising, step)
+		}
+	}
+}

@@ -227,7 +227,8 @@ func (r *Runner) count(e *entry, res Result) {
 	if len(e.recent) == History {
 		e.recent = slices.Delete(e.recent, 0, 1)
 	}
-	if previous := e.stats.Last; previous.OK != res.OK && !previous.Start.IsZero() && !e.spec.Passive {
+	// A blind result says nothing about the target, so a failure after hours of them has not begun with the first.
+	if previous := e.stats.Last; (previous.OK != res.OK || previous.Blind != res.Blind) && !previous.Start.IsZero() && !e.spec.Passive {
 		e.onset = previous.Start.Add(res.Start.Sub(previous.Start) / 2)
 		if e.judge.programIsGone {
 			e.onset = e.exit.exitedAt
@@ -275,13 +276,14 @@ func (r *Runner) report(e *entry, at time.Time) {
 		ID: e.spec.ID, State: is.state, Degraded: is.degraded, Full: is.full, MayHang: is.mayHang, Maintenance: is.maintenance, Blind: is.blind,
 		OnBackups: is.onBackups, Exited: is.exited, At: at, Why: e.judge.why(), Result: last, LastGood: e.lastGood, Onset: e.onset,
 		ServersFailing: is.serversFailing, ProgramIsGone: is.lacksProgram, ClientFailures: is.clientFailures,
-		ClientsFailToo: is.clientsFailToo, Indirect: is.isIndirect, LostSocket: is.socketFault != "",
+		ClientsFailToo: is.clientsFailToo, Indirect: is.isIndirect, LostSocket: is.socketFault != "", Rising: is.isRising,
 	}
 	async.Signal(r.wakeUp)
 	was.serversFailing = is.serversFailing
 	was.clientsFailToo = is.clientsFailToo
 	was.clientFailures = is.clientFailures
-	if is == was { // One lost check of a server is not worth a line, and failing clients have an alarm.
+	was.isRising = is.isRising
+	if is == was { // One result that contradicts the state is not worth a line, and failing clients have an alarm.
 		return
 	}
 	r.queueLog(slog.LevelInfo, "check changed its state",

@@ -76,6 +76,9 @@ type ServiceState struct {
 	// ProxyDown means that the sender's health check gets no answer from the HAProxy on its host (an observation).
 	// Only reports read it.
 	ProxyDown bool `json:"proxy_down,omitempty"`
+	// Rising means that the sender has kept its route, and that its health checks pass again but are not up yet (an observation).
+	// Only reports read it.
+	Rising bool `json:"rising,omitempty"`
 	// UnsteadyServers means that the sender's proxy has lost its active servers at least twice in quick succession (an observation).
 	UnsteadyServers bool `json:"unsteady_servers,omitempty"`
 	// NeverFailed means that the sender is in its first hold-down, and has not failed since its start or since it got

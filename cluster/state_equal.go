@@ -14,6 +14,7 @@ func SameServiceState(s, o ServiceState) bool {
 
 func sameFitness(s, o *ServiceState) bool {
 	return s.State == o.State && s.Maintenance == o.Maintenance && s.NeverFailed == o.NeverFailed && s.ProxyDown == o.ProxyDown &&
+		s.Rising == o.Rising &&
 		s.UnsteadyServers == o.UnsteadyServers && sameAttempt(s.LastAttempt(), o.LastAttempt()) && slices.Equal(s.FailedPorts, o.FailedPorts)
 }
 

@@ -129,6 +129,7 @@ func (s *service) keepsDowntime() bool { return !s.view.Remote && !s.view.DNSOnl
 func (s *service) trackDowntime(network *observed.Network) {
 	facts := downtime.Facts{
 		Observed: s.evidence.Facts(), Network: network, OwnPaths: s.evidence.OwnPaths,
+		IsDiverted:         s.evidence.IsDiverted,
 		IsReturning:        s.contact.ReturnsUnheard(),
 		ProxyExited:        s.health.Exit != "",
 		LacksServers:       s.proxy.LacksActiveServers(),
@@ -143,8 +144,6 @@ func (s *service) trackDowntime(network *observed.Network) {
 	}
 	if lastGood := s.health.LastGood(); !lastGood.IsZero() {
 		facts.FailedAt = times.Max(lastGood, outageTimes{s}.Onset())
-	} else {
-		facts.RecoveredAt = s.health.Onset()
 	}
 	switch {
 	case facts.ProxyExited:

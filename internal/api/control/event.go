@@ -46,7 +46,6 @@ const (
 const (
 	Outage         = "outage ended"
 	OpenOutage     = "outage ongoing"        // It lasts until the node records its end, or no longer runs.
-	ServedAgain    = "served again"          // A route that was kept has served since Onset, before the health checks rose.
 	PossibleOutage = "possible outage ended" // nothing shows whether clients have failed
 )
 

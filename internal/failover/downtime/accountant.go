@@ -3,6 +3,7 @@ package downtime
 import (
 	"cmp"
 	"iter"
+	"net/netip"
 	"slices"
 	"time"
 
@@ -26,6 +27,8 @@ type Facts struct {
 	Observed *observed.Facts
 	Network  *observed.Network
 	OwnPaths iter.Seq[cluster.Path]
+	// IsDiverted reports whether a route from outside the cluster explains the lost probes of a VIP.
+	IsDiverted func(netip.Prefix) bool
 
 	// UnhealthySince is when this node's health checks began to fail, or its proxy exited. It is zero if the node is healthy.
 	UnhealthySince time.Time
@@ -39,7 +42,6 @@ type Facts struct {
 	ClientsConnect bool // As before, and new connections prove it.
 
 	FailedAt           time.Time // when the fault began that fails this node's health checks or links; zero if there is none
-	RecoveredAt        time.Time // when the health checks began to pass again, if they do
 	ServersFailSince   time.Time // since when its proxy's checks of the last servers have failed; zero if they pass
 	ReconnectedAt      time.Time // when Disconnected last ended
 	OtherProgramServes bool      // keepalived still has the VIP, so no route is due.
@@ -52,6 +54,8 @@ type Accountant struct {
 	shared    sharedOutages
 	holders   routeHolders
 	isolation isolation
+	sessions  lostSessions
+	first     firstRoute
 
 	startedAt     time.Time
 	updatedAt     time.Time
@@ -59,7 +63,6 @@ type Accountant struct {
 	countingSince time.Time // as before, whether or not it counts towards the budget
 
 	// These describe this node's route.
-	firstExportAt  time.Time
 	announcedSince time.Time // as of the previous evaluation
 	lastAnnounced  period    // the latest time in which this node announced
 
@@ -91,11 +94,11 @@ type Accountant struct {
 func (s *Accountant) Update(v *view.Service, in *Facts) {
 	limits := limitsFor(lossTime(v))
 	s.account.forgetBefore(v.Now.Add(-limits.window))
-	s.firstExportAt = in.Observed.FirstExportAt
 	s.trackPause(v, in)
 	s.continueOutage(v)
 	s.shared.collect(v, &s.account)
 	routes := surveyRoutes(v, in)
+	s.first.trackBeginning(v, in, routes)
 	now := s.assess(v, in, routes)
 	isBlind := s.isolation.track(v, in, now.fails || routes.allAreUnhealthy, &s.account)
 	isAnnouncer := !in.Observed.AnnouncingSince.IsZero()
@@ -113,7 +116,9 @@ func (s *Accountant) Update(v *view.Service, in *Facts) {
 	s.trackConfirmedLoss(v, in)
 	s.trackLostFlows(v, now.isShown)
 
-	v.TrackSince(&s.countingSince, (s.lacksService(v, in, routes) || now.fails) && !isBlind)
+	// A route that was kept serves as soon as its proxy is back, although the health checks are not up yet.
+	servesAgain := routes.isRising && s.loss.since.IsZero() && !v.DrainedEverywhere()
+	v.TrackSince(&s.countingSince, (s.lacksService(v, in, routes) || now.fails) && !isBlind && !servesAgain)
 	v.TrackSince(&s.failingSince, now.fails)
 	s.journal(v, in)
 	s.announcedSince = in.Observed.AnnouncingSince
@@ -137,8 +142,9 @@ type assessment struct {
 }
 
 func (s *Accountant) assess(v *view.Service, in *Facts, r routes) (a assessment) {
-	hasBegun := !in.Observed.FirstExportAt.IsZero() && !in.OtherProgramServes
+	hasBegun := s.first.hasBegun() && !in.OtherProgramServes
 	a.isDue = hasBegun && !v.DrainedEverywhere() && (!r.allAreUnhealthy || !isUnderMaintenance(v))
+	isStranded := s.sessions.isStranded(v, in, s.account.logbook.resumedAt)
 	if !a.isDue {
 		return a
 	}
@@ -146,7 +152,7 @@ func (s *Accountant) assess(v *view.Service, in *Facts, r routes) (a assessment)
 	// The nodes' verdicts outlast a brief outage, whose end the probes have measured.
 	isOutdated := s.loss.since.IsZero() && v.Within(s.shared.endedAt, timing.VerdictLag)
 	a.isShown = r.isDisturbed && !isOutdated && failsForClients(v)
-	a.fails = a.lacksRoute || a.isShown || r.losesClients || isStranded(v, in)
+	a.fails = isStranded || a.lacksRoute || a.isShown || r.losesClients
 	return a
 }
 
@@ -171,14 +177,15 @@ func (s *Accountant) journal(v *view.Service, in *Facts) {
 	}
 	mayGrow := s.lossCounts(v)
 	// A loss that is no longer brief may still prove to be an outage, at a time when its cause is no longer to be seen.
-	isUndecided := !s.confirmedSince.IsZero() || (!s.loss.isHarmless && v.Now.Sub(s.loss.since) < longestDetection(v))
+	isRecent := func(since time.Time) bool { return v.Now.Sub(since) < longestDetection(v) }
+	isUndecided := !s.confirmedSince.IsZero() || (!s.loss.isHarmless && isRecent(s.loss.since)) || isRecent(s.flowsLostSince)
 	if mayGrow || len(book.pending) > 0 || isUndecided {
 		book.hadRoute = book.hadRoute || !s.announcedSince.IsZero() || !in.Observed.AnnouncingSince.IsZero()
-		onset := s.loss.since
+		onset := times.MinNonZero(s.loss.since, s.flowsLostSince)
 		if len(book.pending) > 0 {
 			onset = times.MinNonZero(onset, book.pending[0].from)
 		}
-		book.diagnosis.observe(v, in, s.holders, onset)
+		book.diagnosis.observe(v, in, s.holders, onset, book.resumedAt)
 	}
 	book.write(v, isOpen, mayGrow)
 	if !mayGrow && len(book.pending) == 0 && !isUndecided {
@@ -214,6 +221,7 @@ func (s *Accountant) Status() status.Downtime {
 type routes struct {
 	allAreUnhealthy bool // No node that clients may reach passes its health checks.
 	hasHealthyRoute bool // A live node that passes them has a route.
+	isRising        bool // The health checks of a node that has a route have begun to pass again.
 	usesBackups     bool // A node that has a route would give way for its servers.
 	losesClients    bool // Clients fail behind the proxy of a node that has a route.
 	isDisturbed     bool // Some node reports trouble, which may be an outage.
@@ -240,6 +248,7 @@ func surveyRoutes(v *view.Service, in *Facts) (r routes) {
 
 func (r *routes) note(state *cluster.ServiceState) {
 	r.isDisturbed = r.isDisturbed || state.IsDisturbed()
+	r.isRising = r.isRising || (state.IsExported() && state.Rising)
 	r.usesBackups = r.usesBackups || (state.IsExported() && state.OnBackups)
 	_, failsBehindProxy := state.FailsBehindProxy()
 	r.losesClients = r.losesClients || (state.IsExported() && failsBehindProxy)
@@ -313,7 +322,7 @@ func (s *Accountant) addOwn(v *view.Service, began time.Time, why string) {
 	if outage.length() == 0 {
 		return
 	}
-	if began.Before(s.firstExportAt) && outage.length() < briefLimit(v) { // Probes are also lost while the first route spreads.
+	if began.Before(s.first.beganAt) && outage.length() < briefLimit(v) { // Probes are also lost while the first route spreads.
 		return
 	}
 	s.account.add(outage)

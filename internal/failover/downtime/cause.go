@@ -94,8 +94,8 @@ type diagnosis struct {
 
 // observe takes the present evidence. The accountant calls it at each evaluation from the first sign of an outage until it records that.
 // Evidence that comes later than the slowest detection is about another fault, and does not replace a cause.
-// The argument onset is when the outage began, as far as is known.
-func (d *diagnosis) observe(v *view.Service, in *Facts, holders routeHolders, onset time.Time) {
+// The argument onset is when the outage began, as far as is known, and resumedAt when this node's latest pause ended.
+func (d *diagnosis) observe(v *view.Service, in *Facts, holders routeHolders, onset, resumedAt time.Time) {
 	since := onset.Add(-lossTime(v))
 	if d.began.IsZero() {
 		d.began = v.Now
@@ -107,7 +107,7 @@ func (d *diagnosis) observe(v *view.Service, in *Facts, holders routeHolders, on
 	if d.blame.Cause != "" && v.Now.Sub(d.began) > longestDetection(v) {
 		return
 	}
-	exam := examination{view: v, in: in, since: since}
+	exam := examination{view: v, in: in, since: since, wasPaused: resumedAt.After(since)}
 	for _, node := range d.suspects {
 		if found := exam.symptomOf(node); found > d.worst {
 			d.worst = found
@@ -151,6 +151,8 @@ type examination struct {
 	view  *view.Service
 	in    *Facts
 	since time.Time // A silence that began earlier is older than the outage.
+
+	wasPaused bool // This node's process has stood still since then, which also ends its sessions.
 }
 
 func (e examination) symptomOf(node string) symptom {
@@ -232,6 +234,8 @@ func (e examination) ownHealth(node string) symptom {
 	switch in := e.in; {
 	case node != e.view.Node.Self():
 		return noSymptom
+	case e.wasPaused:
+		return isSilent
 	case in.ProxyExited:
 		return lacksProxy
 	case in.Disconnected && !e.view.Node.Stopping:

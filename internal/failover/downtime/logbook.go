@@ -39,9 +39,11 @@ type logbook struct {
 	diagnosis diagnosis
 	hadRoute  bool // This node has announced during the pending outages, or just before.
 
-	openSince  time.Time // the start of the open outage, as the journal has it; zero if it has none
-	remindedAt time.Time // when that outage was last recorded
-	paidAt     time.Time // when the records so far will no longer count against recordBurst
+	openSince  time.Time     // the start of the open outage, as the journal has it; zero if it has none
+	openBlame  control.Blame // its cause, as the journal has it
+	remindedAt time.Time     // when that outage was last recorded
+	resumedAt  time.Time     // when this node's process last resumed after a pause
+	paidAt     time.Time     // when the records so far will no longer count against recordBurst
 }
 
 // note adds an outage, or a part of one.
@@ -71,7 +73,9 @@ func (b *logbook) write(v *view.Service, isOpen, mayGrow bool) {
 }
 
 // forgetSigns ends the diagnosis, so that the next outage gets its own.
-func (b *logbook) forgetSigns() { *b = logbook{recorded: b.recorded, paidAt: b.paidAt} }
+func (b *logbook) forgetSigns() {
+	*b = logbook{recorded: b.recorded, resumedAt: b.resumedAt, paidAt: b.paidAt}
+}
 
 // nextRecordAt returns when the pending outages may be recorded. An outage that the journal has as open must get its end at once.
 func (b *logbook) nextRecordAt(isOpen bool) time.Time {
@@ -111,37 +115,40 @@ func (b *logbook) writeEnded(v *view.Service, count int) {
 }
 
 // needsNoRecord reports whether an outage that has ended is in the journal already, or may be an effect of gossip. A node may hear of a
-// withdrawal a moment before it hears of the route that has replaced it. The nodes that had those routes know better.
+// withdrawal a moment before it hears of the route that has replaced it. The nodes that had those routes know better. So do the peers of
+// a node that has just resumed, and has not heard them yet.
 func (b *logbook) needsNoRecord(p period) bool {
 	if !b.openSince.IsZero() && !p.to.Before(b.remindedAt) {
 		return false
 	}
-	return p.length()-b.recorded.sumWithin(p) < time.Millisecond || (!b.hadRoute && p.length() < timing.LossNoticed)
+	followsPause := p.from.Sub(b.resumedAt).Abs() < timing.LossConfirm
+	mayBeHearsay := (!b.hadRoute || followsPause) && p.length() < timing.LossNoticed
+	return mayBeHearsay || p.length()-b.recorded.sumWithin(p) < time.Millisecond
 }
 
 // writeOpen records an outage that goes on, unless it is so young that its end may follow at once.
+// It records the outage again as soon as it has a better cause, because operators read the cause while the outage lasts.
 func (b *logbook) writeOpen(v *view.Service, open period) {
-	due := open.from.Add(timing.LossNoticed)
-	if !b.openSince.IsZero() {
-		due = b.remindedAt.Add(min(max(b.remindedAt.Sub(open.from)/4, shortestReminder), longestReminder))
-	} else if !b.hasRecordsLeft(v) {
+	var due time.Time
+	switch isRecorded := !b.openSince.IsZero(); {
+	case !isRecorded && b.hasRecordsLeft(v):
+		due = open.from.Add(timing.LossNoticed)
+	case !isRecorded:
 		due = open.from.Add(settleTime)
+	case b.diagnosis.result() != b.openBlame && b.hasRecordsLeft(v):
+		due = v.Now
+	default:
+		due = b.remindedAt.Add(min(max(b.remindedAt.Sub(open.from)/4, shortestReminder), longestReminder))
 	}
 	if v.Now.Before(due) {
 		v.WakeAt(due)
 		return
 	}
 	b.openSince = open.from
+	b.openBlame = b.diagnosis.result()
 	b.remindedAt = v.Now
 	b.record(v, control.Event{What: control.OpenOutage, Onset: open.from})
 	v.WakeAt(v.Now.Add(shortestReminder))
-}
-
-// writeRecovery records that clients have been served since a time, although the nodes have gone on counting.
-func (b *logbook) writeRecovery(v *view.Service, since time.Time) {
-	if lag := v.Now.Sub(since); lag >= timing.LossConfirm && lag < timing.DowntimeBudget && b.hasRecordsLeft(v) {
-		b.record(v, control.Event{What: control.ServedAgain, Onset: since})
-	}
 }
 
 func (b *logbook) hasRecordsLeft(v *view.Service) bool {

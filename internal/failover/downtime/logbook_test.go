@@ -1,6 +1,7 @@
 package downtime
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -58,6 +59,25 @@ func TestLastingOutageIsRecordedWhileItLasts(t *testing.T) {
 	}
 	if len(records) > 60 || !last.Onset.Equal(at(10)) || last.Time.Before(at(23*3600)) {
 		t.Errorf("the last of %d records is %+v", len(records), last)
+	}
+}
+
+func TestBetterCauseOfAnOpenOutageIsRecordedAtOnce(t *testing.T) {
+	var a account
+	v := &view.Service{Node: &view.Node{}}
+	var recorded []control.OutageCause
+	for second, cause := range []control.OutageCause{control.OutageOfProxy, control.OutageOfServers, control.OutageOfServers} {
+		v.Node.Now = at(float64(2 + second))
+		v.BeginEvaluation()
+		a.count(period{at(0), v.Now})
+		a.logbook.diagnosis.blame = control.Blame{Cause: cause, Node: "a1"}
+		a.logbook.write(v, true, false)
+		for _, entry := range v.Node.TakeJournal() {
+			recorded = append(recorded, entry.Event.Blame.Cause)
+		}
+	}
+	if want := []control.OutageCause{control.OutageOfProxy, control.OutageOfServers}; !slices.Equal(recorded, want) {
+		t.Errorf("the records have the causes %v, want %v", recorded, want)
 	}
 }
 

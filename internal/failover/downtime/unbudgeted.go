@@ -26,8 +26,8 @@ func (s *Accountant) lacksService(v *view.Service, in *Facts, r routes) bool {
 	isCutOff := v.HasUnheardNode() && (in.Disconnected || !in.Network.LinkFailedAt.IsZero())
 	nobodyAnswers := !isCutOff && !s.loss.isHarmless && in.Observed.AllPaths((*observed.Path).RouteLost)
 	lacksRoute := r.allAreUnhealthy || (!r.hasHealthyRoute && (nobodyAnswers || v.DrainedEverywhere()))
-	if !in.Observed.FirstExportAt.IsZero() {
-		return s.hasOnlyBackups(v, in, r) || lacksRoute
+	if s.first.hasBegun() {
+		return s.hasOnlyBackups(v, in, r) || lacksRoute || s.isolation.isBehindLostGateway(v, in) || s.isDiverted(v, in)
 	}
 	// A new service has no route until its health checks pass and a session is up.
 	const wait = timing.Ready + timing.FollowUp
@@ -36,6 +36,21 @@ func (s *Accountant) lacksService(v *view.Service, in *Facts, r routes) bool {
 		s.account.count(period{times.Max(s.startedAt, v.Now.Add(-wait)), v.Now})
 	}
 	return isOverdue
+}
+
+// isDiverted reports whether a route from outside the cluster draws the probes of a VIP, and its origin answers none of them. No rule
+// confirms such a loss, because no move would end it.
+func (s *Accountant) isDiverted(v *view.Service, in *Facts) bool {
+	for _, vip := range v.VIPs() {
+		path := in.Observed.Paths[vip]
+		if path.EverAnswered && path.RouteLost() && len(path.Ports) > 0 && in.IsDiverted(vip) {
+			if s.countingSince.IsZero() && v.Now.Sub(path.LostAt) < longestDetection(v) {
+				s.account.count(period{path.LostAt.Add(-timing.LossNoticed), v.Now})
+			}
+			return true
+		}
+	}
+	return false
 }
 
 // hasOnlyBackups reports whether no node has an active server. The last backup is often a page of apology, which passes every check and
@@ -53,12 +68,8 @@ func (s *Accountant) hasOnlyBackups(v *view.Service, in *Facts, r routes) bool {
 }
 
 // trackFailedCheck counts the time that this announcer's health checks have needed to find a fault. The node may withdraw at once.
-// A route that it keeps serves again before the checks have risen, which no peer can know, so it records that too.
 func (s *Accountant) trackFailedCheck(v *view.Service, in *Facts) {
 	hasJustFailed := !in.FailedAt.IsZero() && !s.hadFailed
-	if hasJustRisen := in.FailedAt.IsZero() && s.hadFailed; hasJustRisen && !s.announcedSince.IsZero() {
-		s.account.logbook.writeRecovery(v, times.Max(in.RecoveredAt, s.announcedSince))
-	}
 	s.hadFailed = !in.FailedAt.IsZero()
 	if !hasJustFailed || s.announcedSince.IsZero() {
 		return
@@ -93,9 +104,15 @@ func (s *Accountant) trackTakeover(v *view.Service, in *Facts) {
 // trackFailingClients counts the time for which this announcer's clients had failed when it concluded that they do.
 func (s *Accountant) trackFailingClients(v *view.Service) {
 	var seconds float64
-	for _, e := range v.Reported(v.Node.Self()).Clients {
+	own := v.Reported(v.Node.Self())
+	for _, e := range own.Clients {
 		if e.Verdict == cluster.ClientsFailing && e.Completed == 0 {
 			seconds = max(seconds, e.Seconds)
+		}
+	}
+	for _, check := range own.SpotChecks { // These watch the ports that no service probe tests.
+		if check.IsOutage() {
+			seconds = max(seconds, check.Seconds)
 		}
 	}
 	if seconds > 0 && !s.clientsFailed && !s.lastAnnounced.from.IsZero() && v.Now.Sub(s.lastAnnounced.to) < timing.VerdictLag {
@@ -115,7 +132,7 @@ func (s *Accountant) trackConfirmedLoss(v *view.Service, in *Facts) {
 		isExplained = isExplained || path.Filtered || path.SoleObserver
 	}
 	switch {
-	case isExplained, in.OtherProgramServes, in.Disconnected, in.Observed.FirstExportAt.IsZero():
+	case isExplained, isLost && isServedBySitePeer(v), in.OtherProgramServes, in.Disconnected, !s.first.hasBegun():
 		s.confirmedSince = time.Time{}
 	case isLost && isConfirmed && !in.IsReturning && s.confirmedSince.IsZero():
 		s.confirmedSince = times.Max(v.Now.Add(-lossTime(v)), s.loss.since)
@@ -125,6 +142,16 @@ func (s *Accountant) trackConfirmedLoss(v *view.Service, in *Facts) {
 		}
 		s.confirmedSince = time.Time{}
 	}
+}
+
+// isServedBySitePeer reports whether an announcer of this site sees that its clients are served, although probes are lost.
+func isServedBySitePeer(v *view.Service) bool {
+	for peer := range v.Node.LivePeers {
+		if !v.Node.IsRemote(peer.Name) && peer.Service(v.Name).Serving {
+			return true
+		}
+	}
+	return false
 }
 
 // trackLostFlows counts the time that the nodes have needed to agree that a share of the flows is lost. A survey begins only after a probe
@@ -147,6 +174,7 @@ func (s *Accountant) trackPause(v *view.Service, in *Facts) {
 	const why = " stood still while it had the route"
 	pause := period{times.Max(v.Now.Add(-s.pausedFor), s.updatedAt), v.Now}
 	s.pausedFor = 0
+	s.account.logbook.resumedAt = v.Now
 	if !s.countingSince.IsZero() {
 		s.account.count(period{s.updatedAt, pause.from})
 	}

@@ -68,12 +68,14 @@ func (s *Analyser) isDiverted(vip netip.Prefix) bool {
 	return drawsProbes || s.view.Within(f.returnedAt, s.lossTime())
 }
 
+// IsDiverted reports whether a route from outside the cluster explains this node's lost probes of a VIP.
+func (s *Analyser) IsDiverted(vip netip.Prefix) bool {
+	verdict := s.lossVerdicts[vip]
+	return verdict != nil && verdict.foreign.isDiverted
+}
+
 // isDivertedToo reports whether a peer's lost path probes are explained by a route from outside the cluster that attracts this node's
 // probes too. The peer itself may not know of that route.
 func (s *Analyser) isDivertedToo(report *cluster.Path) bool {
-	if len(report.Nodes) > 0 {
-		return false
-	}
-	verdict := s.lossVerdicts[report.VIP]
-	return verdict != nil && verdict.foreign.isDiverted
+	return len(report.Nodes) == 0 && s.IsDiverted(report.VIP)
 }

@@ -108,9 +108,10 @@ func (c *Checks) Apply(event checks.Event) []string {
 	if clientsChanged {
 		current.clientFailures = event.ClientFailures
 	}
-	if current != nil && current.differsOnlyBehindProxy(status.CheckOf(event), clientsChanged) {
+	if current != nil && current.differsOnlyInEarlySigns(status.CheckOf(event), clientsChanged) {
 		current.ServersFailing = event.ServersFailing
 		current.ClientsFailToo = event.ClientsFailToo
+		current.Rising = event.Rising
 		return current.users
 	}
 	c.node.Record(slog.LevelInfo, status.Checked(event))
@@ -129,12 +130,15 @@ func (c *Checks) Apply(event checks.Event) []string {
 	return current.users
 }
 
-// differsOnlyBehindProxy reports whether a proxy has only begun or ceased to count failed checks of its servers, or failed clients.
-// That is no change of the health check, so it is not worth a record in the journal.
-func (c *check) differsOnlyBehindProxy(next status.Check, clientsChanged bool) bool {
-	differs := clientsChanged || next.ServersFailing != c.ServersFailing || next.ClientsFailToo != c.ClientsFailToo
+// differsOnlyInEarlySigns reports whether a proxy has only begun or ceased to count failed checks of its servers or failed clients, or
+// whether a check that is down has only begun or ceased to pass. That is no change of the health check, so it is not worth a record in the
+// journal.
+func (c *check) differsOnlyInEarlySigns(next status.Check, clientsChanged bool) bool {
+	differs := clientsChanged || next.ServersFailing != c.ServersFailing || next.ClientsFailToo != c.ClientsFailToo || next.Rising != c.Rising
 	next.ServersFailing = c.ServersFailing
 	next.ClientsFailToo = c.ClientsFailToo
+	next.Rising = c.Rising
+	next.DownSince = c.DownSince
 	next.Detail = c.Detail
 	return differs && next == c.Check
 }

@@ -148,6 +148,15 @@ func TestEventIsJournalledAndAffectsTheUsersOfItsCheck(t *testing.T) {
 	expect(t, "journal", f.journal("check"), []string{f.id("app") + " degraded", "old down"})
 }
 
+func TestRiseOfACheckIsNotJournalled(t *testing.T) {
+	f := newFixture(t, oneCheck, "")
+	f.apply(f.id("app"), down())
+	rising := down()
+	rising.Rising = true
+	expect(t, "users", f.apply(f.id("app"), rising), []string{"atm"})
+	expect(t, "journal", f.journal("check"), []string{f.id("app") + " down"})
+}
+
 func TestReloadKeepsTheStateOfChecksAndLinks(t *testing.T) {
 	f := newFixture(t, oneCheck, "")
 	f.set("app", up())

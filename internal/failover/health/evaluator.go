@@ -159,6 +159,14 @@ func (s *Evaluator) ServersFailing() bool {
 	return slices.ContainsFunc(s.view.Model.Members, func(id string) bool { return s.checks.byID[id].ServersFailing })
 }
 
+// IsRising reports whether the service is down only because its health checks have not yet passed often enough in a row.
+func (s *Evaluator) IsRising() bool {
+	isRising := func(id string) bool { return s.checks.byID[id].Rising }
+	fails := func(id string) bool { return s.checks.byID[id].State == checks.Down && !isRising(id) }
+	members := s.view.Model.Members
+	return s.Outcome.State == checks.Down && slices.ContainsFunc(members, isRising) && !slices.ContainsFunc(members, fails)
+}
+
 // ClientsFailToo reports whether such servers have failed a client too.
 func (s *Evaluator) ClientsFailToo() bool {
 	return slices.ContainsFunc(s.view.Model.Members, func(id string) bool { return s.checks.byID[id].ClientsFailToo })

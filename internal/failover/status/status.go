@@ -144,6 +144,7 @@ type Check struct {
 	ProgramIsGone  bool
 	Indirect       bool
 	LostSocket     bool
+	Rising         bool
 }
 
 // Downtime is the time in which a service's clients were not served, as this node has seen it.
@@ -172,7 +173,7 @@ func CheckOf(e checks.Event) Check {
 	c := Check{
 		State: e.State, Degraded: e.Degraded, Full: e.Full, MayHang: e.MayHang, OnBackups: e.OnBackups, Exited: e.Exited,
 		Maintenance: e.Maintenance, Detail: e.Why, ServersFailing: e.ServersFailing, ProgramIsGone: e.ProgramIsGone,
-		ClientsFailToo: e.ClientsFailToo, Indirect: e.Indirect, LostSocket: e.LostSocket,
+		ClientsFailToo: e.ClientsFailToo, Indirect: e.Indirect, LostSocket: e.LostSocket, Rising: e.Rising,
 	}
 	if e.Blind {
 		c.Blind = e.At

@@ -106,7 +106,8 @@ func (r *recorder) recordReports() {
 func (r *recorder) noteOutage(h *Host, event control.Event) {
 	if event.What == control.Outage {
 		length := event.Time.Sub(event.Onset).Round(resolution)
-		r.outages = append(r.outages, fmt.Sprintf("%s has journaled an outage of %s for %s", h.Name, event.Service, length))
+		line := fmt.Sprintf("%s has journaled an outage of %s for %s", h.Name, event.Service, length)
+		r.outages = append(r.outages, prose.Join(", caused by: ", line, string(event.Blame.Cause)))
 	}
 }
 

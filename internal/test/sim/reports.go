@@ -50,7 +50,7 @@ func (v *VIP) judgeNeedlessAlarm() {
 		return
 	}
 	exception := NoException
-	if v.w.isAboutBackupsEverywhere(alarm) {
+	if v.w.isAboutBackupsEverywhere(alarm, v.Service) {
 		exception = Accepted
 	} else if other := v.findAlarm(isNotAboutStrangers); other != nil {
 		alarm = other

@@ -115,10 +115,13 @@ func (w *World) reportServers(h *Host, state serverState) {
 	}
 }
 
-// isAboutBackupsEverywhere reports whether an alarm rightly says that no running host has an active server. The simulator's backups serve
-// the clients, but no node can tell them from a page of apology.
-func (w *World) isAboutBackupsEverywhere(a *control.Alarm) bool {
-	hasActiveServers := func(h *Host) bool { return h.On && h.servers.state == allServers }
+// isAboutBackupsEverywhere reports whether an alarm rightly says that no host which could serve has an active server. The
+// simulator's backups serve the clients, but no node can tell them from a page of apology.
+func (w *World) isAboutBackupsEverywhere(a *control.Alarm, service string) bool {
+	hasActiveServers := func(h *Host) bool {
+		lan := w.lanFaults[h.router]
+		return h.On && h.servers.state == allServers && w.passesChecks(h, service) && !lan.lasts()
+	}
 	return a.Cause == alarm.CauseNoActiveServers && !slices.ContainsFunc(w.Hosts, hasActiveServers)
 }
 

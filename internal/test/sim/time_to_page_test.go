@@ -42,6 +42,7 @@ func TestFaultsPageWithinTheManualsTime(t *testing.T) {
 		"a lone node's link flaps":     {brief, alone, []string{"flap 3s 10s silence-link a1"}},
 		"the last healthy node's flap": {brief, pair, []string{"exit-proxy a2", "flap 3s 10s drop-session a1"}},
 		"every host has gaps":          {short, nil, []string{"flap 800ms 4s black-hole host all"}},
+		"every node's sessions flap":   {short, nil, []string{"flap 800ms 4s drop-session all"}},
 		"both hosts have gaps":         {short, pair, []string{"flap 800ms 4s black-hole host all"}},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -24,7 +24,6 @@ type ledger struct {
 type serviceLedger struct {
 	// The records fill these.
 	records     []outageRecord
-	recoveries  []Period // A route that was kept has served, although its health checks had not risen yet.
 	losses      []*probeLoss
 	possible    []Period // brief times in which clients may have failed
 	withdrawals []cause  // every end of a route that has a reason

@@ -15,9 +15,6 @@ import (
 // one outage have shorter pauses.
 const shortestRecovery = 150 * time.Millisecond
 
-// gossipLag is how much later than a node its peers may learn that it has recovered.
-const gossipLag = 500 * time.Millisecond
-
 // outageRecord is an outage as one node has seen it.
 type outageRecord struct {
 	Period
@@ -28,10 +25,10 @@ type outageRecord struct {
 func (n *run) trackOutages(r *Record, s *serviceLedger) {
 	switch r.What {
 	case control.OpenOutage:
-		n.endOpenOutage(r.Service, s, r.Time)
+		if r.Onset.After(n.open[r.Service].From) { // Otherwise it is about the same outage, and replaces the earlier record.
+			n.endOpenOutage(r.Service, s, r.Time)
+		}
 		n.open[r.Service] = outageRecord{Period{From: r.Onset, Cause: r.Detail, Blame: r.Blame}, n.node}
-	case control.ServedAgain:
-		s.recoveries = append(s.recoveries, Period{From: r.Onset, To: r.Time.Add(gossipLag)})
 	case control.Outage:
 		delete(n.open, r.Service)
 		for from, to := range r.Outages {
@@ -77,14 +74,8 @@ func (s *serviceLedger) mergeRecords() periods {
 		return cmp.Or(a.From.Compare(b.From), cmp.Compare(a.recorder, b.recorder))
 	})
 	all := make([]Period, len(s.records))
-	recoveries := union(s.recoveries)
 	for i, r := range s.records {
 		all[i] = Period{From: r.From, To: r.To, Cause: r.Cause}
-		// An outage that has ended with the rise of the health checks was over when they began to pass.
-		during := recoveries.overlapping(Period{From: r.To.Add(-time.Nanosecond), To: r.To})
-		if len(during) > 0 && r.From.Before(during[0].From) {
-			all[i].To = during[0].From
-		}
 	}
 	var merged periods
 	for _, p := range union(all) {
@@ -153,8 +144,11 @@ func chooseBlame(records []outageRecord) control.Blame {
 		}
 		voters[r.Blame][r.recorder] = true
 	}
+	// Until the nodes have measured a loss of some flows, each lost probe looks like a firewall, even to the active node.
+	losesFlows := voters[control.Blame{Cause: control.OutageOfRouters}] != nil
 	weight := func(b control.Blame) int {
-		if b.Cause == control.OutageOfDrain || (b.Cause != control.OutageOfNode && voters[b][b.Node]) {
+		mayBeMistaken := b.Cause == control.OutageOfNode || (b.Cause == control.OutageOfFirewall && losesFlows)
+		if b.Cause == control.OutageOfDrain || (!mayBeMistaken && voters[b][b.Node]) {
 			return len(records) + 1
 		}
 		return len(voters[b])

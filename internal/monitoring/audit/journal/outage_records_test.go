@@ -37,9 +37,6 @@ func TestRecordedOutages(t *testing.T) {
 		"the recorder dies": {[]Record{record("a", control.OpenOutage, 10, 11), death}, "[10-40] []"},
 		"a shared record":   {[]Record{shared}, "[10-12 30-31] []"},
 		"a removed service": {[]Record{record("a", control.OpenOutage, 10, 11), state("a", control.FoundRemoved, 20, false)}, "[10-20] []"},
-		"a kept route serves before its checks rise": {
-			[]Record{record("a", control.ServedAgain, 18, 20), record("b", control.Outage, 10, 20)}, "[10-18] []",
-		},
 		"a state makes no outage": {
 			[]Record{state("a", control.FoundFailing, 50, true), state("b", control.FoundFailing, 50, true)}, "[] [50-100]",
 		},
@@ -61,11 +58,31 @@ func TestRecordedOutages(t *testing.T) {
 	}
 }
 
+func TestLaterRecordOfAnOpenOutageReplacesItsCause(t *testing.T) {
+	origin := time.Unix(1_700_000_000, 0)
+	open := func(after time.Duration, cause control.OutageCause) Record {
+		return Record{Event: control.Event{
+			Time: origin.Add(after), Node: "a", Kind: "service", Subject: "s", Service: "s", What: control.OpenOutage,
+			Onset: origin.Add(time.Second), Blame: control.Blame{Cause: cause, Node: "a"},
+		}}
+	}
+	served := Record{Event: control.Event{
+		Time: origin, Node: "a", Kind: "service", Subject: "s", Service: "s", What: control.FoundServed,
+		Code: control.CodeState, RecordsOutages: true,
+	}}
+	records := []Record{served, open(2*time.Second, control.OutageOfFirewall), open(3*time.Second, control.OutageOfRouters)}
+	outages := AvailabilityOf(records, origin, origin.Add(time.Minute))[0].Outages
+	if len(outages) != 1 || outages[0].Blame.Cause != control.OutageOfRouters || !outages[0].From.Equal(origin.Add(time.Second)) {
+		t.Errorf("got %+v, want one outage of the routers", outages)
+	}
+}
+
 func TestChooseBlame(t *testing.T) {
 	proxy := control.Blame{Cause: control.OutageOfProxy, Node: "a1"}
 	node := control.Blame{Cause: control.OutageOfNode, Node: "a1"}
 	site := control.Blame{Cause: control.OutageOfSite, Site: "a"}
 	routers := control.Blame{Cause: control.OutageOfRouters}
+	firewall := control.Blame{Cause: control.OutageOfFirewall, Node: "a1"}
 	by := func(recorder string, from int64, blame control.Blame) outageRecord {
 		return outageRecord{Period{From: time.Unix(from, 0), Blame: blame}, recorder}
 	}
@@ -76,6 +93,7 @@ func TestChooseBlame(t *testing.T) {
 		"a node knows its proxy":   {[]outageRecord{by("b1", 0, routers), by("b2", 0, routers), by("a1", 1, proxy)}, proxy},
 		"the majority is right":    {[]outageRecord{by("a1", 0, routers), by("a2", 0, node), by("b1", 0, node)}, node},
 		"a site is cut off":        {[]outageRecord{by("a1", 0, routers), by("a2", 0, routers), by("b1", 0, site), by("b2", 0, site)}, site},
+		"some flows are lost":      {[]outageRecord{by("a1", 0, firewall), by("a2", 1, routers), by("b1", 1, routers)}, routers},
 		"a later fault":            {[]outageRecord{by("b1", 0, routers), by("a1", 20, proxy)}, routers},
 		"one node knows the cause": {[]outageRecord{by("b1", 0, control.Blame{}), by("b2", 0, control.Blame{}), by("a2", 0, node)}, node},
 	} {

@@ -9,6 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"rhid/internal/api/control"
+	"rhid/internal/failover/timing"
 	"rhid/internal/test/banklab"
 )
 
@@ -20,8 +21,8 @@ const (
 	vrrpWait = 3700*time.Millisecond + time.Second
 	// mutedSiteWait is the longest wait when a site's gateway has no routes.
 	mutedSiteWait = 10 * time.Second
-	// gapMemory outlasts the 30 s after which rhid no longer adds a gateway's last gap to its next one.
-	gapMemory = 35 * time.Second
+	// gapMemory outlasts the two minutes within which outages add up to a page.
+	gapMemory = timing.DowntimeWindow
 )
 
 // isRescueByOtherSite reports that a node is outside the LAN of the service's main node, and that the clients were failing.

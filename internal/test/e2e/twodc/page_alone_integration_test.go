@@ -72,6 +72,8 @@ func testPage(d *dc) {
 	b.open("en", 1440, "light")
 	d.servers(false)
 	b.until("a total outage is in the title", `document.title.startsWith('Total outage')`)
+	b.until("each finding blames the servers, and not the proxy", `[...document.querySelectorAll('.finding')]
+		.every((finding) => finding.innerText.includes('Cause: the servers of site'))`)
 	b.until("the headline ends above the summary, and leaves most of the screen to the causes", `
 		document.querySelector('h1').getBoundingClientRect().bottom <=
 			Math.min(document.querySelector('.sum').getBoundingClientRect().top, innerHeight / 4)`)

@@ -97,6 +97,28 @@ func faultsOfAllServices() []accountedFault {
 	return []accountedFault{
 		{name: "haproxy-exits", cause: control.OutageOfProxy, strike: func(s *service) { s.lab.Node("a1").KillAll("haproxy") }},
 		{name: "haproxy-hangs", cause: control.OutageOfProxy, strike: func(s *service) { s.lab.Node("a1").Freeze("haproxy") }},
+		{name: "every-haproxy-restarts", cause: control.OutageOfProxy, strike: func(s *service) {
+			for _, n := range s.lab.Hosts {
+				n.KillAll("haproxy")
+			}
+			s.at(faultStart + 6*sec)
+			for _, n := range s.lab.Hosts {
+				startProxy(n)
+			}
+		}},
+		{name: "host-stalls", cause: control.OutageOfNode, strike: func(s *service) {
+			a1 := s.lab.Node("a1")
+			a1.Freeze("haproxy")
+			a1.Freeze("rhid")
+			s.at(faultStart + 1500*ms)
+			a1.Thaw("rhid")
+			a1.Thaw("haproxy")
+		}},
+		{name: "last-node-of-site", cause: control.OutageOfFirewall, strike: func(s *service) {
+			s.lab.powerOff("a2:eth1", "a2")
+			s.at(faultStart + 8*sec)
+			s.drop("a1", "input", "tcp dport 80")
+		}},
 		{name: "host-dies", cause: control.OutageOfNode, strike: func(s *service) { s.lab.powerOff("a1:eth1", "a1") }},
 		{name: "lost-site", cause: control.OutageOfSite, strike: func(s *service) { s.lab.powerOff("router-a:eth3", "a1", "a2") }},
 		{name: "stalled-router", cause: control.OutageOfRouters, strike: func(s *service) {

@@ -66,7 +66,7 @@ func startLab(t *testing.T, workloads []workload) *workloadLab {
 	l.configureRouters()
 	l.loadFirewalls()
 	for _, n := range l.Hosts {
-		n.Must("haproxy", "-W", "-D", "-f", proxyFile, "-p", "/run/haproxy.pid")
+		startProxy(n)
 		l.daemons[n] = n.StartRhid(configFile)
 	}
 	version, _, _ := strings.Cut(l.Hosts[0].Must("haproxy", "-v"), " - ")
@@ -80,6 +80,10 @@ func startLab(t *testing.T, workloads []workload) *workloadLab {
 		}
 	}
 	return l
+}
+
+func startProxy(n *lab.Node) {
+	n.Must("haproxy", "-W", "-D", "-f", proxyFile, "-p", "/run/haproxy.pid")
 }
 
 // makeCertificate gives every host one certificate, which serves HAProxy, the servers and rhid's metrics.

@@ -136,15 +136,19 @@ func TestReportListsAnOutageOnce(t *testing.T) {
 }
 
 func TestReportNamesTheFaultyNode(t *testing.T) {
-	for cause, fault := range map[string]func(audited){
-		"the service did not answer on n0": func(s audited) { s.blackHole(sim.HostDropsPort, true, "n0") },
-		"n0 stopped responding":            func(s audited) { s.kill("n0") },
+	for cause, tt := range map[string]struct {
+		fault    func(audited)
+		shortest float64
+	}{
+		"the service did not answer on n0": {func(s audited) { s.blackHole(sim.HostDropsPort, true, "n0") }, 0.1},
+		// The router drops the route at once, so the takeover needs milliseconds. The report adds the time since the last heartbeat, if any.
+		"n0 stopped responding": {func(s audited) { s.kill("n0") }, 0.001},
 	} {
 		t.Run(cause, func(t *testing.T) {
 			playAudited(t, 3, withPort(), func(s audited) {
-				fault(s)
+				tt.fault(s)
 				time.Sleep(20 * time.Second)
-				if a := s.oneOutage("n0", cause, 0.1, 4); len(a.Moves) > 0 || len(a.Unknown) > 1 {
+				if a := s.oneOutage("n0", cause, tt.shortest, 4); len(a.Moves) > 0 || len(a.Unknown) > 1 {
 					t.Error("a failover has left a planned move, or unknown time after the start")
 				}
 			})

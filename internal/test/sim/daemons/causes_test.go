@@ -47,7 +47,7 @@ func TestEachOutageNamesItsCause(t *testing.T) {
 		"a site is cut off":       {func(s *twoSites, _ bool) { s.SilenceUplink("a", true) }, siteA},
 		"a refused route":         {onHosts(refuse, "a1"), atA1(control.OutageOfRouters)},
 		"a stalled router":        {func(s *twoSites, _ bool) { s.StallRouter("a", true) }, atA1(control.OutageOfRouters)},
-		"a lost gateway":          {func(s *twoSites, _ bool) { s.LoseGateway("a", true) }, siteA},
+		"an unprobed gateway":     {func(s *twoSites, _ bool) { s.LoseGateway("a", true) }, siteA},
 		"a drain of the service":  {drain, control.Blame{Cause: control.OutageOfDrain}},
 	} {
 		for _, options := range []string{"reflect bfd", ""} {
