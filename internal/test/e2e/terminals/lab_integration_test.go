@@ -59,6 +59,7 @@ func startBank(t *testing.T, v variant) *bank {
 		h.Run("dpkg -i /root/*.deb")
 	}
 	b.writeFiles()
+	b.reportRoutesOnFailure(v.services[0])
 	b.startRouter("a", "1", "2")
 	b.startRouter("b", "2", "1")
 	for name, h := range b.hosts {
@@ -142,6 +143,8 @@ func (b *bank) startRouter(site, number, otherNumber string) {
 		daemons = "bfdd|ospfd|ospf6d"
 	}
 	router.Must("sed", "-i", "-E", "s/^("+daemons+`)=no/\1=yes/`, "/etc/frr/daemons")
+	// As the manual says. Otherwise FRR 8.4 deletes an IPv6 route before it adds the new one, and a connection in between is refused.
+	router.Must("sed", "-i", "s/^zebra_options=./&--v6-rr-semantics /", "/etc/frr/daemons")
 	router.Must("sh", "-c", "/usr/lib/frr/frrinit.sh start >/var/log/frr-start.log 2>&1")
 	if b.ospf {
 		labcluster.LoadFRRText(b.t, router, nil, fmt.Sprintf(wanWithOSPF, number)+b.generated("router-"+site+".conf"))
