@@ -64,6 +64,15 @@ func mayPing(t *testing.T) bool {
 	return false
 }
 
+// withICMPIfPermitted adds the ICMP check to a list. Without the privilege, that check fails before it meets any other fault.
+func withICMPIfPermitted(t *testing.T, options ...checks.Options) []checks.Options {
+	t.Helper()
+	if mayPing(t) {
+		return append(options, &icmpOptions{})
+	}
+	return options
+}
+
 func TestICMPEvaluation(t *testing.T) {
 	ms := time.Millisecond
 	tests := []struct {

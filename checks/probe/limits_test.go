@@ -16,8 +16,8 @@ import (
 // A process that is out of descriptors reports blind results, and blames no target.
 func TestNoDescriptorsLeft(t *testing.T) {
 	to := targetOf(serve(t, "127.0.0.1:0", holds()), probeLimit)
-	options := []checks.Options{&tcpOptions{}, &httpOptions{}, &httpsOptions{}, &icmpOptions{},
-		optionsOf("exec", map[string]any{"Command": []string{"true"}})}
+	options := withICMPIfPermitted(t, &tcpOptions{}, &httpOptions{}, &httpsOptions{},
+		optionsOf("exec", map[string]any{"Command": []string{"true"}}))
 	names := len(options)
 	options = append(options, &tcpOptions{})
 	for _, typ := range []string{"process", "load", "interface", "unit"} {

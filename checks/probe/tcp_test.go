@@ -76,7 +76,7 @@ func TestConnections(t *testing.T) {
 		{"source elsewhere, UDP", datagram, from("192.0.2.77", checktest.ClosedPort(t)),
 			"internal: source address 192.0.2.77 is not on this host, or it has no free port left"},
 	})
-	for _, o := range []checks.Options{x, &httpOptions{}, &icmpOptions{}, datagram} {
+	for _, o := range withICMPIfPermitted(t, x, &httpOptions{}, datagram) {
 		wantStates(t, []state{{"device", o, checks.Target{Host: "127.0.0.1", Port: 9, Device: "no-such-if"},
 			"internal: interface no-such-if is not on this host"}})
 	}

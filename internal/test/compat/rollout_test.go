@@ -228,7 +228,7 @@ func replayReplies(t *testing.T, dir string, session []exchange, node string, ss
 }
 
 // variableField matches the fields of a request that depend on chance, the time or the user.
-var variableField = regexp.MustCompile(`^\.(salt|last_ns)$|\.record\[\d+\]\.(time|who)$`)
+var variableField = regexp.MustCompile(`^\.(salt|last_ns|change\.who)$|\.record\[\d+\]\.(time|who)$`)
 
 func requestFacts(request map[string]any) facts {
 	f := facts{}
