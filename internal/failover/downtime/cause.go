@@ -66,6 +66,7 @@ type symptom int
 
 const (
 	noSymptom        symptom = iota
+	isSiteUnheard            // Gossip has lost the node's whole site, although the node answers through the routers.
 	isLeaving                // The node's daemon stops.
 	isDrained                // An operator has drained the node.
 	dropsClients             // The routers lead to the node, and its port does not answer.
@@ -128,7 +129,7 @@ func (s symptom) blame(node, site string) control.Blame {
 		return control.Blame{Cause: control.OutageOfDrain}
 	case losesFlows: // The flows may be lost in any site.
 		return control.Blame{Cause: control.OutageOfRouters}
-	case isSiteSilent:
+	case isSiteSilent, isSiteUnheard:
 		return control.Blame{Cause: control.OutageOfSite, Site: site}
 	case isDrained:
 		blame.Cause = control.OutageOfDrain
@@ -181,12 +182,23 @@ func (e examination) contact(node string) symptom {
 		return noSymptom
 	case peer.Liveness == cluster.Left:
 		return isLeaving
-	case !e.silentSince(peer).After(e.since):
-		return noSymptom
-	case n.IsRemote(node) && e.hasLostSiteOf(peer):
-		return isSiteSilent
 	}
-	return isSilent
+	return e.silenceOf(peer)
+}
+
+// silenceOf tells a peer that has gone silent alone from one whose whole site has.
+func (e examination) silenceOf(peer *cluster.NodeView) symptom {
+	hasGoneSilent := e.silentSince(peer).After(e.since)
+	hasLostSite := e.view.Node.IsRemote(peer.Name) && e.cutOffSince(peer).After(e.since) && e.hasLostSiteOf(peer)
+	switch {
+	case hasLostSite && hasGoneSilent:
+		return isSiteSilent
+	case hasLostSite:
+		return isSiteUnheard
+	case hasGoneSilent:
+		return isSilent
+	}
+	return noSymptom
 }
 
 // reachesSitePeer reports whether another node of this site answers, although neither it nor this node is reached through the routers.
@@ -212,7 +224,16 @@ func (e examination) silentSince(peer *cluster.NodeView) time.Time {
 	return since
 }
 
-// hasLostSiteOf reports whether a silent peer's whole site is silent, and has lost another node or its router at the same time.
+// cutOffSince is silentSince, but it also counts a peer that only gossip has lost. Behind a lost gateway, a node turns to answering
+// through its BGP routers, and it may do so before any probe has shown it silent.
+func (e examination) cutOffSince(peer *cluster.NodeView) time.Time {
+	if peer.Liveness == cluster.Alive {
+		return e.silentSince(peer)
+	}
+	return times.Max(e.silentSince(peer), peer.Since)
+}
+
+// hasLostSiteOf reports whether a silent peer's whole site is cut off, and has lost another node or its router at the same time.
 func (e examination) hasLostSiteOf(silent *cluster.NodeView) bool {
 	probes := e.in.Network.ProbesOf(silent.Name)
 	isShared := probes.RouterSeen && probes.RouterLost
@@ -220,7 +241,7 @@ func (e examination) hasLostSiteOf(silent *cluster.NodeView) bool {
 		if peer.Site != silent.Site || peer.Name == silent.Name {
 			continue
 		}
-		since := e.silentSince(peer)
+		since := e.cutOffSince(peer)
 		if since.IsZero() && peer.Liveness == cluster.Alive {
 			return false
 		}
