@@ -28,7 +28,7 @@ name server. If no other is healthy, it goes on giving the last answers.`,
 			defer stop()
 			signal.Ignore(syscall.SIGHUP) // a reload signal sent to every rhid process must not end this one
 			return withLogger(level, format, func(log *slog.Logger) error {
-				lockMemory(log)
+				lockMemory(ctx, log)
 				server.Run(ctx, socket, log)
 				return nil
 			})

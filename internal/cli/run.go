@@ -58,7 +58,7 @@ elections with the node that really has each VIP.`,
 			}
 			err = withLogger(cmp.Or(level, opts.Config.Log.Level), cmp.Or(format, opts.Config.Log.Format), func(log *slog.Logger) error {
 				opts.Log = log
-				lockMemory(log)
+				lockMemory(cmd.Context(), log)
 				return runDaemon(cmd.Context(), opts)
 			})
 			if _, ok := errors.AsType[failedStartError](err); ok {
@@ -114,8 +114,8 @@ func ownNode(cfg *config.Config, given string) (string, error) {
 }
 
 // lockMemory keeps a host that is short of memory from stalling this process. The process also works without that.
-func lockMemory(log *slog.Logger) {
-	if err := memlock.Lock(); err != nil {
+func lockMemory(ctx context.Context, log *slog.Logger) {
+	if err := memlock.Lock(ctx); err != nil {
 		log.Info("the memory is not locked; set LimitMEMLOCK=infinity, or grant CAP_IPC_LOCK", "reason", err)
 	}
 }
@@ -186,7 +186,7 @@ func newExecChecksCmd() *cobra.Command {
 		Short:  "Run the commands of exec checks for the daemon, on the socket that systemd passes",
 		Hidden: true,
 		Args:   cobra.NoArgs,
-		RunE: func(*cobra.Command, []string) error {
+		RunE: func(cmd *cobra.Command, _ []string) error {
 			const firstFD = 3 // the first descriptor that systemd passes; see sd_listen_fds(3)
 			if os.Getenv("LISTEN_FDS") != "1" {
 				return &exitError{exitUsage, errors.New("systemd starts this, by rhid-exec.socket")}
@@ -196,7 +196,7 @@ func newExecChecksCmd() *cobra.Command {
 				return err
 			}
 			return withLogger("info", "text", func(log *slog.Logger) error {
-				lockMemory(log)
+				lockMemory(cmd.Context(), log)
 				return host.ServeExec(l)
 			})
 		},

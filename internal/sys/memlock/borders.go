@@ -1,6 +1,7 @@
 package memlock
 
 import (
+	"reflect"
 	"slices"
 
 	"golang.org/x/sys/unix"
@@ -9,27 +10,30 @@ import (
 // largestFolio is the size and the alignment of the largest unit in which a kernel with pages of 4 KiB caches a file.
 const largestFolio = 2 << 20
 
-// lockBorders maps the executable again around each border between its segments, and locks those mappings.
+// lockBorders maps the executable again around each border between its segments, and returns those mappings that it could lock.
 //
 // Linux locks a folio only if it lies within one mapping. It would still reclaim the folio in which the code ends, and
 // that part of the code is rhid's own. The mappings share their pages with the segments, so they need no more memory.
 // They do count against RLIMIT_MEMLOCK. A border that cannot be locked is left out, so that the rest stays locked.
-func lockBorders(segments []mapping) {
+func lockBorders(segments []mapping) (locked []mapping) {
 	executable, err := unix.Open("/proc/self/exe", unix.O_RDONLY|unix.O_CLOEXEC, 0)
 	if err != nil {
-		return
+		return nil
 	}
 	defer unix.Close(executable)
 	var file unix.Stat_t
 	if unix.Fstat(executable, &file) != nil {
-		return
+		return nil
 	}
 	for _, offset := range splitFolios(segments, file.Ino) {
 		length := int(min(largestFolio, file.Size-offset))
-		if border, err := unix.Mmap(executable, offset, length, unix.PROT_READ, unix.MAP_PRIVATE); err == nil {
-			_ = unix.Mlock(border) // best effort
+		border, err := unix.Mmap(executable, offset, length, unix.PROT_READ, unix.MAP_PRIVATE)
+		if err == nil && unix.Mlock(border) == nil {
+			start := reflect.ValueOf(border).Pointer()
+			locked = append(locked, mapping{start: start, end: start + uintptr(len(border)), inode: file.Ino, offset: offset})
 		}
 	}
+	return locked
 }
 
 // splitFolios returns the offsets in a file of the folios that may reach beyond one of its mappings.

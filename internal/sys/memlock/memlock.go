@@ -3,13 +3,17 @@
 package memlock
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"math"
 	"os"
 	"strings"
+	"time"
 
 	"golang.org/x/sys/unix"
+
+	"rhid/internal/sys/async"
 )
 
 // Lock locks as much of this process as it may, and returns an error if that is not the whole executable.
@@ -17,7 +21,8 @@ import (
 // The executable is read and locked completely, because the code of a failover has usually never run before. All other
 // memory is locked when it is first used, so the address space that Go only reserves costs nothing. Under a limit
 // (RLIMIT_MEMLOCK) that memory is left alone: the kernel would refuse every allocation beyond the limit.
-func Lock() error {
+// The lock of the executable is renewed until ctx ends.
+func Lock(ctx context.Context) error {
 	if isUnlimited() {
 		if err := unix.Mlockall(unix.MCL_CURRENT | unix.MCL_FUTURE | unix.MCL_ONFAULT); err != nil {
 			return fmt.Errorf("locking the memory: %w", err)
@@ -28,12 +33,31 @@ func Lock() error {
 		return fmt.Errorf("finding the executable's pages: %w", err)
 	}
 	segments := fileMappings(string(maps))
-	for _, m := range segments {
+	if err := lockAll(segments); err != nil {
+		return errors.Join(fmt.Errorf("locking the executable's pages: %w", err), unix.Munlockall())
+	}
+	go renew(ctx, append(segments, lockBorders(segments)...))
+	return nil
+}
+
+// renewalInterval is short, because a host that compacts its memory may be about to reclaim some.
+const renewalInterval = time.Second
+
+// renew locks mappings again and again. When Linux compacts memory, it splits the large folios that it cannot move. That unmaps
+// their pages in spite of the lock, and they can be reclaimed until they are mapped again.
+func renew(ctx context.Context, mappings []mapping) {
+	for async.Sleep(ctx, renewalInterval) {
+		_ = lockAll(mappings) //nolint:errcheck // what is locked stays locked, and the next round tries again
+	}
+}
+
+// lockAll locks mappings, and reads those of their pages that are absent.
+func lockAll(mappings []mapping) error {
+	for _, m := range mappings {
 		if _, _, errno := unix.Syscall(unix.SYS_MLOCK, m.start, m.end-m.start, 0); errno != 0 {
-			return errors.Join(fmt.Errorf("locking the executable's pages: %w", errno), unix.Munlockall())
+			return errno
 		}
 	}
-	lockBorders(segments)
 	return nil
 }
 

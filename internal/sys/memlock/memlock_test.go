@@ -1,9 +1,17 @@
 package memlock
 
 import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"reflect"
+	"regexp"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
+	"golang.org/x/sys/unix"
 )
 
 const sampleMaps = `00400000-01200000 r-xp 00000000 fe:00 1234    /usr/bin/rhid
@@ -30,6 +38,53 @@ func TestSplitFolios(t *testing.T) {
 	if diff := cmp.Diff([]int64{0x1200000, 0x2400000}, splitFolios(mappings, 1)); diff != "" {
 		t.Error(diff)
 	}
+}
+
+// absentPage maps a page of a file, and does not read it.
+func absentPage(t *testing.T) []byte {
+	t.Helper()
+	file, err := os.Create(filepath.Join(t.TempDir(), "executable"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer file.Close()
+	if err := file.Truncate(int64(os.Getpagesize())); err != nil {
+		t.Fatal(err)
+	}
+	page, err := unix.Mmap(int(file.Fd()), 0, os.Getpagesize(), unix.PROT_READ, unix.MAP_PRIVATE)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if err := unix.Munmap(page); err != nil {
+			t.Error(err)
+		}
+	})
+	return page
+}
+
+func TestRenewReadsAbsentPages(t *testing.T) {
+	page := absentPage(t)
+	start := reflect.ValueOf(page).Pointer()
+	isResident := func() bool {
+		smaps, err := os.ReadFile("/proc/self/smaps")
+		if err != nil {
+			t.Fatal(err)
+		}
+		return regexp.MustCompile(fmt.Sprintf(`(?m)^%x-.*\n(?:[^R].*\n)*Rss: +[1-9]`, start)).Match(smaps)
+	}
+	synctest.Test(t, func(t *testing.T) {
+		go renew(t.Context(), []mapping{{start: start, end: start + uintptr(len(page))}})
+		synctest.Wait()
+		if isResident() {
+			t.Fatal("the page is in memory before the first renewal")
+		}
+		<-time.After(renewalInterval)
+		synctest.Wait()
+		if !isResident() {
+			t.Error("the page is still absent after a renewal")
+		}
+	})
 }
 
 func FuzzFileMappings(f *testing.F) {

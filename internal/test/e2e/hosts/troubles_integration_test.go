@@ -237,10 +237,31 @@ func reclaimableCode(t *testing.T, pid int) (kib int) {
 	return kib
 }
 
+// pinLockedPages keeps the kernel from moving locked pages until release is called. A page that has moved lacks the flag that
+// reclaimableCode reads, until a reclaim finds its locked mapping and sets the flag again.
+func pinLockedPages(t *testing.T) (release func()) {
+	t.Helper()
+	const setting = "/proc/sys/vm/compact_unevictable_allowed"
+	before, err := os.ReadFile(setting)
+	if err != nil {
+		t.Fatal(err)
+	}
+	write := func(value []byte) {
+		if err := os.WriteFile(setting, value, 0); err != nil {
+			t.Error(err)
+		}
+	}
+	write([]byte("0"))
+	release = func() { write(before) }
+	t.Cleanup(release)
+	return release
+}
+
 func TestReclaimMovesNothing(t *testing.T) {
 	t.Parallel()
 	f := ipv4Lab()
 	p := prepareFromInit(t, f, privateCopy(t))
+	releaseLockedPages := pinLockedPages(t)
 	p.startWithBFD()
 	p.wantNoMove(f, func() {
 		if unlocked := reclaimableCode(t, p.daemons["lb1"].Pid()); unlocked > 0 {
@@ -252,6 +273,12 @@ func TestReclaimMovesNothing(t *testing.T) {
 		// The server comes second: paging it out before its lock can unmap pages that it shares with the daemon.
 		server := p.lb1.Start("rhid-dns", "rhid", "dns")
 		p.WaitFor("the DNS server's lock", patience, func() bool { return pageOut(t, server.Pid()) == 0 })
+
+		releaseLockedPages()
+		lab.Command(t, "sysctl vm.compact_memory=1")
+		p.WaitFor("the return of the pages that compaction has unmapped", patience, func() bool {
+			return pageOut(t, p.daemons["lb1"].Pid())+pageOut(t, server.Pid()) == 0
+		})
 	})
 	if d := p.doctor(p.lb1); slices.ContainsFunc(d.Findings, func(f control.Finding) bool { return f.Code == "memory-lock" }) {
 		t.Errorf("doctor reports %+v", d.Findings)
