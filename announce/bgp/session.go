@@ -9,6 +9,7 @@ import (
 	"os"
 	"runtime/debug"
 	"slices"
+	"sync"
 	"time"
 
 	"rhid/announce/bgp/internal/codec"
@@ -18,7 +19,7 @@ import (
 const (
 	initialSetupTimeout = 3 * time.Second // initial timeout for the reply to an OPEN
 	maxSetupTimeout     = 30 * time.Second
-	maxCollisionWait    = time.Second // longest wait for an earlier connection, which may be stalled
+	maxCollisionWait    = time.Second // longest delay of a step of the setup for the sake of a collision
 	refreshEvery        = time.Second // rate limit per family: each refresh resends the whole table
 	minAckPollInterval  = 200 * time.Microsecond
 )
@@ -55,7 +56,11 @@ func (x *session) exchangeOpens(r io.Reader, buf []byte) *fault {
 	if !x.awaitTurn() {
 		return collision()
 	}
-	m, f := x.exchange(r, buf, x.ownOpen().Pack())
+	x.startSetupTimer()
+	if _, err := x.conn.Write(x.ownOpen().Pack()); err != nil {
+		return x.lost(err)
+	}
+	m, f := x.read(r, buf)
 	if f != nil {
 		return f
 	}
@@ -100,17 +105,12 @@ func (x *session) awaitTurn() bool {
 	}
 }
 
-// exchange is one step of the setup: it sends own and reads the router's message. The timeout grows with each
-// failure, to allow for a slow router.
-func (x *session) exchange(r io.Reader, buf, own []byte) (codec.Message, *fault) {
+// startSetupTimer limits one step of the setup. The timeout grows with each failure, to allow for a slow router.
+func (x *session) startSetupTimer() {
 	x.s.mu.Lock()
 	timeout := min(initialSetupTimeout<<min(x.n.attempts, 4), maxSetupTimeout)
 	x.s.mu.Unlock()
 	_ = x.conn.SetDeadline(time.Now().Add(timeout))
-	if _, err := x.conn.Write(own); err != nil {
-		return codec.Message{}, x.lost(err)
-	}
-	return x.read(r, buf)
 }
 
 // resolveCollision keeps the connection initiated by the side with the higher BGP identifier (RFC 4271 6.8,
@@ -151,18 +151,46 @@ func collision() *fault {
 	return &fault{down: Down{Kind: DownCollision, Text: "connection collision"}, note: &codec.Notification{Code: 6, Subcode: 7}}
 }
 
-// confirm exchanges the KEEPALIVEs that establish the session.
+// confirm exchanges the KEEPALIVEs that establish the session. This host sends its own last, once the router has closed
+// any other connection. If FRR reads it while still closing the loser of a collision, it closes the winner too.
 func (x *session) confirm(r io.Reader, buf []byte) *fault {
-	m, f := x.exchange(r, buf, codec.Pack(codec.MsgKeepalive, nil))
+	x.startSetupTimer()
+	sendKeepalive := sync.OnceValue(func() error {
+		_, err := x.conn.Write(codec.Pack(codec.MsgKeepalive, nil))
+		return err
+	})
+	latest := time.AfterFunc(maxCollisionWait, func() { _ = sendKeepalive() }) // in case the router wants to be last too
+	defer latest.Stop()
+	m, f := x.read(r, buf)
 	if f != nil {
 		return f
 	}
 	if m.Type != codec.MsgKeepalive {
 		return refuse(&codec.Notification{Code: 5, Subcode: 2})
 	}
+	for _, rival := range x.endRivals() {
+		<-rival.connClosed
+	}
+	if err := sendKeepalive(); err != nil {
+		return x.lost(err)
+	}
 	_ = x.conn.SetDeadline(time.Time{})
 	x.s.sessionUp(x)
 	return nil
+}
+
+// endRivals ends the neighbour's other connections if x is its chosen one, and returns them.
+func (x *session) endRivals() []*session {
+	var rivals []*session
+	x.s.mu.Lock()
+	if x.n.session == x {
+		rivals = slices.DeleteFunc(slices.Clone(x.n.conns), func(o *session) bool { return o == x })
+	}
+	x.s.mu.Unlock()
+	for _, rival := range rivals {
+		rival.end(collision())
+	}
+	return rivals
 }
 
 // read reads a message from the router. A NOTIFICATION is returned as a fault.

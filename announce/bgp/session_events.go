@@ -28,11 +28,8 @@ func (s *Speaker) sessionUp(x *session) {
 	n.sessionUp(time.Now(), x.open)
 	s.wakeWaitersLocked()
 	logged := n.logged()
-	others := slices.DeleteFunc(slices.Clone(n.conns), func(o *session) bool { return o == x })
 	s.mu.Unlock()
-	for _, o := range others { // parallel connections that the router has abandoned
-		o.end(collision())
-	}
+	x.endRivals() // any that arrived during the last step of the setup
 	s.log.Info("session established", logged...)
 	s.changed()
 }

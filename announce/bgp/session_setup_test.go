@@ -1,6 +1,7 @@
 package bgp
 
 import (
+	"errors"
 	"fmt"
 	"net"
 	"net/netip"
@@ -80,6 +81,57 @@ func TestCollisionSendsOneOpen(t *testing.T) {
 	_ = ours.SetReadDeadline(time.Now().Add(deadline))
 	if m, err := codec.ReadMessage(ours, make([]byte, codec.MaxMessage)); err == nil && m.Type != codec.MsgNotification {
 		t.Errorf("the other connection got a message of kind %d, want a NOTIFICATION or an end", m.Type)
+	}
+}
+
+// The KEEPALIVE waits until the router has closed its other connection, or has had the time to do so.
+// FRR closes the winner of a collision too if it reads the KEEPALIVE earlier.
+func TestKeepaliveWaitsForOtherConnectionToClose(t *testing.T) {
+	r := newRouter(t, "127.0.1.1", routeASN)
+	b := start(t, "192.0.2.10/32", r.neighbour())
+	loser := b.dial(r)
+	awaitMessage(t, loser, bgp.BGP_MSG_OPEN)
+	winner := b.dial(r)
+	awaitMessage(t, winner, bgp.BGP_MSG_OPEN)
+
+	began := time.Now()
+	if err := errors.Join(write(winner, r.hello()), write(winner, bgp.NewBGPKeepAliveMessage())); err != nil {
+		t.Fatal(err)
+	}
+	awaitMessage(t, winner, bgp.BGP_MSG_KEEPALIVE)
+	if took := time.Since(began); took < notificationTimeout {
+		t.Errorf("the KEEPALIVE came after %v, while the router still had the other connection open", took)
+	}
+	awaitMessage(t, loser, bgp.BGP_MSG_NOTIFICATION)
+	b.state("127.0.1.1", stateEstablished)
+}
+
+// A router that also holds back its KEEPALIVE gets a session.
+func TestRouterThatSendsItsKeepaliveLast(t *testing.T) {
+	r := newRouter(t, "127.0.1.1", routeASN)
+	b := start(t, "192.0.2.10/32", r.neighbour())
+	c := b.dial(r)
+	if err := write(c, r.hello()); err != nil {
+		t.Fatal(err)
+	}
+	awaitMessage(t, c, bgp.BGP_MSG_OPEN)
+	awaitMessage(t, c, bgp.BGP_MSG_KEEPALIVE)
+	if err := write(c, bgp.NewBGPKeepAliveMessage()); err != nil {
+		t.Fatal(err)
+	}
+	b.state("127.0.1.1", stateEstablished)
+}
+
+// awaitMessage reads the next message, which must have the given type.
+func awaitMessage(t *testing.T, c net.Conn, want uint8) {
+	t.Helper()
+	_ = c.SetReadDeadline(time.Now().Add(deadline))
+	m, err := read(c)
+	if err != nil {
+		t.Fatalf("no message of type %d: %v", want, err)
+	}
+	if m.Header.Type != want {
+		t.Fatalf("got a message of type %d, want %d", m.Header.Type, want)
 	}
 }
 
