@@ -157,7 +157,10 @@ func (s *Controller) Result() last.Result {
 }
 
 // RequestMove takes an operator's command that may move the service.
-func (s *Controller) RequestMove(now time.Time) { s.requests.Move = now }
+func (s *Controller) RequestMove(now time.Time) {
+	s.requests.Move = now
+	s.diversions.restartCount()
+}
 
 // RequestWithdrawal takes an operator's command that ends a blocked handover or a backup route.
 func (s *Controller) RequestWithdrawal(now time.Time) { s.requests.Withdrawal = now }

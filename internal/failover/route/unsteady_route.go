@@ -25,6 +25,13 @@ type diversions struct {
 	lastAt    time.Time
 }
 
+// restartCount forgets the diversions so far, unless the node has given way for them.
+func (d *diversions) restartCount() {
+	if d.count < diversionLimit {
+		*d = diversions{observers: d.observers}
+	}
+}
+
 // routeKeepsFailing decides when the active node gives way because its route comes and goes.
 //
 // In each gap of that route, the routers follow a standby's route, and afterwards they return. The active node gives way at the third such
@@ -32,9 +39,12 @@ type diversions struct {
 // observer's site, because the next node of this site would fare no better. The argument isSoleActive says that the election wants all
 // clients at this node. The result is when the series began, or zero if this node need not give way.
 //
+// A gap counts twice if its observers notice it more than RecoveryNoticed apart. Giving way early costs clients less than another gap.
+// An operator's move starts the count again, because OSPF routers may reject the route when it returns, which is such a gap.
+//
 // Without this rule, each gap would reset the terminals twice, for as long as the route flaps.
 //
-// Script: route-keeps-vanishing.
+// Scripts: route-keeps-vanishing, drain-ends-count-of-diversions.
 func (s *Controller) routeKeepsFailing(isSoleActive bool) (since time.Time) {
 	series := &s.diversions
 	if !s.view.Within(series.lastAt, timing.GapMemory) {
