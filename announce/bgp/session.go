@@ -151,32 +151,57 @@ func collision() *fault {
 	return &fault{down: Down{Kind: DownCollision, Text: "connection collision"}, note: &codec.Notification{Code: 6, Subcode: 7}}
 }
 
-// confirm exchanges the KEEPALIVEs that establish the session. This host sends its own last, once the router has closed
-// any other connection. If FRR reads it while still closing the loser of a collision, it closes the winner too.
+// confirm exchanges the KEEPALIVEs that establish the session.
 func (x *session) confirm(r io.Reader, buf []byte) *fault {
 	x.startSetupTimer()
-	sendKeepalive := sync.OnceValue(func() error {
-		_, err := x.conn.Write(codec.Pack(codec.MsgKeepalive, nil))
-		return err
-	})
-	latest := time.AfterFunc(maxCollisionWait, func() { _ = sendKeepalive() }) // in case the router wants to be last too
-	defer latest.Stop()
-	m, f := x.read(r, buf)
-	if f != nil {
+	exchange := x.sendKeepaliveFirst
+	if x.dialled {
+		exchange = x.sendKeepaliveLast
+	}
+	if f := exchange(r, buf); f != nil {
 		return f
-	}
-	if m.Type != codec.MsgKeepalive {
-		return refuse(&codec.Notification{Code: 5, Subcode: 2})
-	}
-	for _, rival := range x.endRivals() {
-		<-rival.connClosed
-	}
-	if err := sendKeepalive(); err != nil {
-		return x.lost(err)
 	}
 	_ = x.conn.SetDeadline(time.Time{})
 	x.s.sessionUp(x)
 	return nil
+}
+
+func (x *session) sendKeepaliveFirst(r io.Reader, buf []byte) *fault {
+	if err := x.writeKeepalive(); err != nil {
+		return x.lost(err)
+	}
+	return x.readKeepalive(r, buf)
+}
+
+// sendKeepaliveLast waits for the router's KEEPALIVE, and until the router has closed any other connection. If FRR reads this host's
+// KEEPALIVE while it is still closing the connection that it has dialled itself, it closes the winner of that collision too.
+func (x *session) sendKeepaliveLast(r io.Reader, buf []byte) *fault {
+	writeOnce := sync.OnceValue(x.writeKeepalive)
+	latest := time.AfterFunc(maxCollisionWait, func() { _ = writeOnce() }) // in case the router wants to be last too
+	defer latest.Stop()
+	if f := x.readKeepalive(r, buf); f != nil {
+		return f
+	}
+	for _, rival := range x.endRivals() {
+		<-rival.connClosed
+	}
+	if err := writeOnce(); err != nil {
+		return x.lost(err)
+	}
+	return nil
+}
+
+func (x *session) writeKeepalive() error {
+	_, err := x.conn.Write(codec.Pack(codec.MsgKeepalive, nil))
+	return err
+}
+
+func (x *session) readKeepalive(r io.Reader, buf []byte) *fault {
+	m, f := x.read(r, buf)
+	if f == nil && m.Type != codec.MsgKeepalive {
+		return refuse(&codec.Notification{Code: 5, Subcode: 2})
+	}
+	return f
 }
 
 // endRivals ends the neighbour's other connections if x is its chosen one, and returns them.

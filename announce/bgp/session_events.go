@@ -29,7 +29,7 @@ func (s *Speaker) sessionUp(x *session) {
 	s.wakeWaitersLocked()
 	logged := n.logged()
 	s.mu.Unlock()
-	x.endRivals() // any that arrived during the last step of the setup
+	x.endRivals() // parallel connections that the router has abandoned
 	s.log.Info("session established", logged...)
 	s.changed()
 }

@@ -60,19 +60,7 @@ func TestIdleConnectionDoesNotStopDialling(t *testing.T) {
 // already established here, leaving no session until the next retry.
 func TestCollisionSendsOneOpen(t *testing.T) {
 	r := newRouter(t, "127.0.1.1", routeASN)
-	l, err := net.Listen("tcp", "127.0.1.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = l.Close() }()
-	n := r.neighbour()
-	n.Passive = false
-	n.Port = l.Addr().(*net.TCPAddr).Port
-	b := start(t, "192.0.2.10/32", n)
-	theirs, err := l.Accept()
-	if err != nil {
-		t.Fatal(err)
-	}
+	b, theirs := startDialling(t, r)
 	b.state("127.0.1.1", stateOpenSent)
 	ours := b.dial(r)
 	if err := r.open(theirs, deadline); err != nil {
@@ -84,15 +72,18 @@ func TestCollisionSendsOneOpen(t *testing.T) {
 	}
 }
 
-// The KEEPALIVE waits until the router has closed its other connection, or has had the time to do so.
+// On a dialled connection, the KEEPALIVE waits until the router has closed its own connection, or has had the time to do so.
 // FRR closes the winner of a collision too if it reads the KEEPALIVE earlier.
 func TestKeepaliveWaitsForOtherConnectionToClose(t *testing.T) {
 	r := newRouter(t, "127.0.1.1", routeASN)
-	b := start(t, "192.0.2.10/32", r.neighbour())
-	loser := b.dial(r)
-	awaitMessage(t, loser, bgp.BGP_MSG_OPEN)
-	winner := b.dial(r)
+	b, winner := startDialling(t, r)
 	awaitMessage(t, winner, bgp.BGP_MSG_OPEN)
+	b.dial(r)
+	b.until("the router's own connection", func() (bool, string) {
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		return len(b.neighbours[0].conns) == 2, "not accepted yet"
+	})
 
 	began := time.Now()
 	if err := errors.Join(write(winner, r.hello()), write(winner, bgp.NewBGPKeepAliveMessage())); err != nil {
@@ -102,24 +93,53 @@ func TestKeepaliveWaitsForOtherConnectionToClose(t *testing.T) {
 	if took := time.Since(began); took < notificationTimeout {
 		t.Errorf("the KEEPALIVE came after %v, while the router still had the other connection open", took)
 	}
-	awaitMessage(t, loser, bgp.BGP_MSG_NOTIFICATION)
 	b.state("127.0.1.1", stateEstablished)
 }
 
-// A router that also holds back its KEEPALIVE gets a session.
+// A router that also holds back its KEEPALIVE gets a session, whichever side has dialled.
 func TestRouterThatSendsItsKeepaliveLast(t *testing.T) {
-	r := newRouter(t, "127.0.1.1", routeASN)
-	b := start(t, "192.0.2.10/32", r.neighbour())
-	c := b.dial(r)
-	if err := write(c, r.hello()); err != nil {
+	connections := map[string]func(*testing.T, *router) (*harness, net.Conn){
+		"dialled": startDialling,
+		"accepted": func(t *testing.T, r *router) (*harness, net.Conn) {
+			b := start(t, "192.0.2.10/32", r.neighbour())
+			return b, b.dial(r)
+		},
+	}
+	for name, connect := range connections {
+		t.Run(name, func(t *testing.T) {
+			r := newRouter(t, "127.0.1.1", routeASN)
+			b, c := connect(t, r)
+			if err := write(c, r.hello()); err != nil {
+				t.Fatal(err)
+			}
+			awaitMessage(t, c, bgp.BGP_MSG_OPEN)
+			awaitMessage(t, c, bgp.BGP_MSG_KEEPALIVE)
+			if err := write(c, bgp.NewBGPKeepAliveMessage()); err != nil {
+				t.Fatal(err)
+			}
+			b.state("127.0.1.1", stateEstablished)
+		})
+	}
+}
+
+// startDialling starts a speaker that dials r, and returns the router's end of that connection.
+func startDialling(t *testing.T, r *router) (*harness, net.Conn) {
+	t.Helper()
+	l, err := net.ListenTCP("tcp", &net.TCPAddr{IP: r.addr.AsSlice()})
+	if err != nil {
 		t.Fatal(err)
 	}
-	awaitMessage(t, c, bgp.BGP_MSG_OPEN)
-	awaitMessage(t, c, bgp.BGP_MSG_KEEPALIVE)
-	if err := write(c, bgp.NewBGPKeepAliveMessage()); err != nil {
+	t.Cleanup(func() { _ = l.Close() })
+	n := r.neighbour()
+	n.Passive = false
+	n.Port = l.Addr().(*net.TCPAddr).Port
+	b := start(t, "192.0.2.10/32", n)
+	c, err := l.Accept()
+	if err != nil {
 		t.Fatal(err)
 	}
-	b.state("127.0.1.1", stateEstablished)
+	t.Cleanup(func() { _ = c.Close() })
+	return b, c
 }
 
 // awaitMessage reads the next message, which must have the given type.
