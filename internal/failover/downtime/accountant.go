@@ -98,7 +98,7 @@ func (s *Accountant) Update(v *view.Service, in *Facts) {
 	s.continueOutage(v)
 	s.shared.collect(v, &s.account)
 	routes := surveyRoutes(v, in)
-	s.first.trackBeginning(v, in, routes)
+	s.first.trackBeginning(v, in, routes, !s.announcedSince.IsZero())
 	now := s.assess(v, in, routes)
 	isBlind := s.isolation.track(v, in, now.fails || routes.allAreUnhealthy, &s.account)
 	isAnnouncer := !in.Observed.AnnouncingSince.IsZero()

@@ -25,18 +25,20 @@ func (f *firstRoute) hasBegun() bool { return !f.beganAt.IsZero() }
 //
 // A node that joins a running service begins with the first route that it sees. After a cold start, that route must first have worked for
 // a second, or have had twice loss_time to do so. With BFD, FRR resets each neighbour's first session at once, so the route comes and goes.
+// A failed health check of the node that announces has no such excuse, so the service then begins at once.
 //
 // Without this rule, the report of a new cluster would often begin with an outage that is blamed on its routers.
 //
-// Script: first-route-is-no-outage.
-func (f *firstRoute) trackBeginning(v *view.Service, in *Facts, r routes) {
+// Scripts: first-route-is-no-outage, failed-check-begins-account.
+func (f *firstRoute) trackBeginning(v *view.Service, in *Facts, r routes, wasAnnouncer bool) {
 	exportedAt := in.Observed.FirstExportAt
 	if f.hasBegun() || exportedAt.IsZero() {
 		return
 	}
 	losesProbes := slices.ContainsFunc(v.VIPs(), func(vip netip.Prefix) bool { return isLost(v, in, vip) })
 	v.TrackSince(&f.worksSince, r.hasHealthyRoute && !in.Disconnected && !losesProbes)
-	if !in.Observed.SawColdStart || v.Elapsed(f.worksSince, 2*timing.LossNoticed) || v.Elapsed(exportedAt, briefLimit(v)) {
+	failsCheck := wasAnnouncer && !in.UnhealthySince.IsZero()
+	if !in.Observed.SawColdStart || failsCheck || v.Elapsed(f.worksSince, 2*timing.LossNoticed) || v.Elapsed(exportedAt, briefLimit(v)) {
 		f.beganAt = v.Now
 	}
 }
