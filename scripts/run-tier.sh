@@ -66,7 +66,11 @@ week-others)
 	select_files "$(of week)"
 	tests=$(grep -vx TestWeek <<<"$tests")
 	;;
-compat | release) select_files "$(of "$tier")" ;;
+compat)
+	labs=${RHID_LABS:-$(nproc)} # these are whole deployments too
+	select_files "$(of compat)"
+	;;
+release) select_files "$(of release)" ;;
 measure)
 	export RHID_RUNS=${RHID_RUNS:-10}
 	select_files "$(of 'measure|alone')"
