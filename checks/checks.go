@@ -145,7 +145,7 @@ type Timing struct {
 	Jitter time.Duration `yaml:"jitter" max:"10m"`
 
 	// A run that takes longer than this has failed. The default is 80 % of what remains of the shorter interval after subtracting
-	// `jitter`.
+	// `jitter`. If such a run passes after all, as on a host that lacks CPU time, the count for `fall` begins again.
 	Timeout time.Duration `yaml:"timeout" min:"1ms"`
 
 	// The check goes down after this many failures in a row.

@@ -28,7 +28,8 @@
 //
 // A stall of the process is not a failure of the target: when the scheduler wakes far too late, it
 // discards the failures of probes in flight and repeats them at once. It does so at most three times in a
-// row for one check, so that an overloaded host still detects failures.
+// row for one check, so that an overloaded host still detects failures. A probe that passes after it has been counted as a timeout
+// ends the series of failures, if the check is still up.
 //
 // # Results
 //

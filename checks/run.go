@@ -191,10 +191,13 @@ func (r *Runner) conclude(inFlight *run, res Result, now time.Time) {
 		return
 	}
 	e.run = nil
+	// On a host that lacks CPU time, probes return late although their targets have answered. So a late pass ends a series of failures.
+	// It brings no check back, because one that hangs again and again would then flap.
+	keepsCheckUp := res.OK && e.reported.state == Up
 	switch {
 	case r.ctx.Err() != nil || inFlight.void:
 	// The Runner is stopping, or the check has changed, so the result is ignored.
-	case inFlight.settled && res.Counts == nil:
+	case inFlight.settled && res.Counts == nil && !keepsCheckUp:
 		// The probe has already been counted as a timeout. Late Counts are still recorded below, because no later
 		// probe would see that traffic.
 	case inFlight.stalled && !res.OK && e.discarded < maxDiscards:

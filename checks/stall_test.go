@@ -53,6 +53,40 @@ func TestStallDiscardsFailuresInFlight(t *testing.T) {
 	})
 }
 
+// On a host that lacks CPU time the scheduler still runs, but each probe returns after its timeout, with an answer that came in time.
+func TestLatePassKeepsACheckUp(t *testing.T) {
+	for _, test := range []struct {
+		name        string
+		first, late Result
+		takes       time.Duration
+		want        State
+	}{
+		{"passes before the next slot", Result{OK: true}, Result{OK: true}, 950 * time.Millisecond, Up},
+		{"passes after the next slot", Result{OK: true}, Result{OK: true}, 1500 * time.Millisecond, Up},
+		{"hangs for longer than fall allows", Result{OK: true}, Result{OK: true}, 2500 * time.Millisecond, Down},
+		{"fails", Result{OK: true}, Result{Cause: CauseTimeout}, 950 * time.Millisecond, Down},
+		{"passes while it is down", Result{Cause: CauseRefused}, Result{OK: true}, 950 * time.Millisecond, Down},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				p := newScript(func(context.Context) Result { return test.first })
+				s := specOf("a", p)
+				s.Timing.Rise = 1
+				r := startRunner(t, s)
+				elapse(5 * time.Second)
+				p.set(func(context.Context) Result { <-time.After(test.takes); return test.late })
+				elapse(5 * time.Second)
+				for range 100 {
+					elapse(100 * time.Millisecond)
+					wantState(t, r, "a", test.want)
+				}
+				p.set(good)
+				elapse(test.takes)
+			})
+		})
+	}
+}
+
 // A host that has just woken is busy, so a probe may return long after its context has ended.
 func TestStalledProbeMayReturnLate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

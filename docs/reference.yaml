@@ -538,7 +538,8 @@ sites:
           # default there is no delay.
           jitter: 0s
           # A run that takes longer than this has failed. The default is 80 % of what remains of the shorter interval
-          # after subtracting `jitter`.
+          # after subtracting `jitter`. If such a run passes after all, as on a host that lacks CPU time, the count for
+          # `fall` begins again.
           timeout: 240ms
           # The check goes down after this many failures in a row. (default 3)
           fall: 3
