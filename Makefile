@@ -140,6 +140,7 @@ smoke: build check-root ## one two-dc lab with the shipped configuration (needs 
 core-labs: build check-root ## the labs of CI, from scripts/ci-labs.txt (needs root)
 	@scripts/install-test-deps.sh
 	@$(TIER) core -timeout $(INTEGRATION_TIMEOUT)
+	@$(TIER) core-alone -timeout $(INTEGRATION_TIMEOUT)
 
 integration: check-root ## all tests with real routers and servers: the parts labs-*; TESTFLAGS=-v (needs root)
 	@$(RUN_PARTS) $(LAB_PARTS)

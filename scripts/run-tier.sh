@@ -2,6 +2,7 @@
 # run-tier.sh TIER [FLAGS OF go test]: run tests with the build tag "integration".
 #
 #   smoke, core  the tests that scripts/ci-labs.txt lists for `make test` and for CI, one lab for each core
+#   core-alone   those of its tests for CI that need the whole machine, one at a time
 #   routing, clients, package
 #                *_integration_test.go without one of the suffixes below, two labs for each core.
 #                The three divide the packages, so that none takes too long. The labs of "package" have a core each.
@@ -42,7 +43,7 @@ select_files() {
 
 labs=${RHID_LABS:-$((2 * $(nproc)))} listed=
 case $tier in
-smoke | core)
+smoke | core | core-alone)
 	labs=${RHID_LABS:-$(nproc)} # some of the listed tests need spare CPU time
 	listed=$(awk -v tier="$tier" '$1 == tier' scripts/ci-labs.txt)
 	tests=$(awk '{print $3}' <<<"$listed")
@@ -79,7 +80,7 @@ measure)
 esac
 serial=false
 case $tier in
-alone-* | week-* | release | measure) serial=true labs=1 ;;
+core-alone | alone-* | week-* | release | measure) serial=true labs=1 ;;
 esac
 export RHID_LABS=$labs
 mapfile -t pkgs <<<"$pkgs"
@@ -89,7 +90,7 @@ mapfile -t pkgs <<<"$pkgs"
 test=("${GO:-go}" test -tags integration -vet=off) # make lint runs vet
 "${test[@]}" -exec true "${pkgs[@]}" >/dev/null 2>&1 || true # what does not compile is reported below
 case $tier in
-smoke | core | release) ;;
+smoke | core | core-alone | release) ;;
 *)
 	scripts/build-release.sh >/dev/null
 	# A test names an older release by a constant such as positionalRelease.
