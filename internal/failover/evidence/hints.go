@@ -71,9 +71,31 @@ func (j judge) judgePeerRoutes() {
 		current.confirmed = gone && (current.confirmed || j.hasClientsOf(peer))
 		if gone && peer.Liveness == cluster.Alive {
 			j.weighHint(peer, current)
+			if j.awaitsGossipOf(peer, current) {
+				current.verdict = services.Abstains
+			}
 		}
 		j.judgeSilentPeer(peer)
 	}
+}
+
+// awaitsGossipOf decides whether a standby waits for a live successor to say why its route has gone during a planned move.
+//
+// The routers may pass a withdrawal on sooner than gossip brings its reason. The clients meanwhile return to the old node, which is healthy
+// and still has its route. So the standby ignores the hint for LossConfirm (0.3 s).
+//
+// Without this rule, a standby would attract the clients for a moment when the successor steps down, and reset their connections.
+//
+// Scripts: withdrawal-overtakes-gossip, successor-loses-its-route.
+func (j judge) awaitsGossipOf(successor *cluster.NodeView, current *hint) bool {
+	stillServes := func(peer *cluster.NodeView) bool {
+		state := peer.Service(j.view.Name)
+		isHandingOver := state.Handover == cluster.HandoverAwaitingSuccessor || state.Handover == cluster.HandoverAwaitingProof
+		isHealthy := peer.Liveness == cluster.Alive && state.Fitness >= services.Drained
+		return peer.Name != successor.Name && j.view.SameScope(peer) && isHandingOver && isHealthy && state.IsExported()
+	}
+	return !j.own.Act.Announcing() && slices.ContainsFunc(j.view.Announcers(), stillServes) &&
+		j.view.Within(current.goneSince, timing.LossConfirm)
 }
 
 // weighHint decides how long the hint that a live peer's route is gone keeps that peer from being elected.
